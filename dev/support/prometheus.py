@@ -1,7 +1,8 @@
 """A real Prometheus, and Alertmanager, for a running cluster.
 
 The rules are those in ``grafana/``; for tests their times are divided by ``speed``, so that an
-alert which waits for a minute fires and clears within seconds. Expressions are unchanged.
+alert which waits for a minute fires and clears within seconds. Expressions are unchanged, except
+for the age at which a transaction counts as hanging.
 """
 
 from __future__ import annotations
@@ -62,6 +63,11 @@ def quicker(rules: str, speed: float, scrape_seconds: float = SCRAPE_SECONDS) ->
         text,
     )
     text = re.sub(r"for: (\d+)([smh])", lambda m: f"for: {math.ceil(seconds(m[1], m[2]))}s", text)
+    text = re.sub(
+        r"(pegel_oldest_transaction_seconds.* > )(\d+)",
+        lambda m: f"{m[1]}{math.ceil(seconds(m[2], 's'))}",
+        text,
+    )
     return text if speed == 1 else re.sub(r"interval: \d+s", "interval: 1s", text)
 
 

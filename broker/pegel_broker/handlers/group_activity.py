@@ -16,7 +16,9 @@ from pegel.protocol.messages.describe_group_activity import (
 from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.group.offsets import CommittedOffset
+from pegel_broker.coordinator.group.registry import is_of_addon
 from pegel_broker.coordinator.group.sessions import MemberConnections, Session
+from pegel_broker.coordinator.group.waits import Wait
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.turns import stepwise
@@ -36,12 +38,15 @@ def describe(request: Request) -> Steps[Message]:
         error = error or ErrorCode.GROUP_ID_NOT_FOUND
         return DescribeGroupActivityResponse(error_code=error, error_message=error.message)
     now = broker.world.clock.monotonic()
+    topics = yield from _topics(broker, message, shard.all_offsets(group_id))
+    if is_of_addon(group):
+        yield from _add_positions(broker, group_id, topics)
     return DescribeGroupActivityResponse(
         members=[
             _member(group_id, member_id, session, broker.member_connections)
             for member_id, session in shard.sessions(now, group).items()
         ],
-        topics=(yield from _topics(broker, message, shard.all_offsets(group_id))),
+        topics=topics,
     )
 
 
@@ -73,6 +78,24 @@ def _topics(
             activity = PartitionActivity(partition_index=partition, unchanged_ms=unchanged_ms)
             if losses := broker.lost_records.of((message.group_id, topic)).get(partition):
                 activity.lost_records, activity.counted_to = losses.records, losses.counted_to
+                _add_wait(activity, losses.wait, offset.offset, now_ms)
             found[topic].partitions.append(activity)
         yield 1
     return list(found.values())
+
+
+def _add_positions(broker: Broker, group_id: str, topics: list[TopicActivity]) -> Steps[None]:
+    """For a group that commits no offsets, report the positions that the lag metrics have found."""
+    now_ms = broker.world.clock.wall_ms()
+    for topic in topics:
+        for partition, losses in list(broker.lost_records.of((group_id, topic.topic_name)).items()):
+            activity = PartitionActivity(partition_index=partition)
+            _add_wait(activity, losses.wait, losses.committed, now_ms)
+            topic.partitions.append(activity)
+            yield 1
+
+
+def _add_wait(activity: PartitionActivity, wait: Wait | None, position: int, now_ms: int) -> None:
+    if wait is not None and (arrival := wait.arrival(position, now_ms / 1000)):
+        activity.waited_ms = max(now_ms - int(1000 * arrival.at), 0)
+        activity.saw_arrival = arrival.was_seen

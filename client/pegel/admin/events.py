@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.unanswered import needing_controller
 from pegel.errors import UnsupportedFeatureError, UnsupportedVersionError, broker_error, left_out
+from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_events import (
     DescribedEvent,
     DescribeEventsRequest,
@@ -128,6 +129,10 @@ async def eligible_leader_replicas(
             return {}
         before = len(eligible)
         for found in response.topics:
+            if found.error_code not in {ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}:
+                raise broker_error(
+                    found.error_code, f"topic {topic!r}", needs="describe", name=topic
+                )
             for p in found.partitions:
                 eligible[p.partition_index] = tuple(p.eligible_leader_replicas or ())
         if response.next_cursor is None:

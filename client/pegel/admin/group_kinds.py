@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 from pegel.admin.types import ShareProgress
@@ -27,6 +27,9 @@ class GroupKind(Protocol):
     async def set_positions(
         self, group: str, starts: Mapping[TopicPartition, int], timeout: float
     ) -> None:
+        """Raises GroupNotEmptyError if the group has members."""
+
+    async def delete_positions(self, group: str, topics: Sequence[str], timeout: float) -> None:
         """Raises GroupNotEmptyError if the group has members."""
 
     async def progress(

@@ -5,16 +5,16 @@ from __future__ import annotations
 import asyncio
 import itertools
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
 from pegel.admin.base import AdminBase, soon_known
 from pegel.admin.describe_groups import describe_at
 from pegel.admin.group_kinds import GroupKind
-from pegel.admin.lag import find_unread, with_losses
+from pegel.admin.lag import find_unread, with_losses, with_waits
 from pegel.admin.listings import despite_moves, list_on_all_brokers, offline
 from pegel.admin.types import (
+    CoordinatedList,
     GroupActivity,
     GroupDescription,
     GroupListing,
@@ -59,6 +59,8 @@ from pegel.types import CommittedOffset, TopicPartition
 
 # Groups per DescribeGroups request: the response includes the assignment of every member.
 _DESCRIBED_AT_ONCE = 200
+# A topic that was deleted, or that is hidden from this user, has no lag.
+_ABSENT = {ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.TOPIC_AUTHORIZATION_FAILED}
 
 
 class GroupAdmin(AdminBase):
@@ -70,7 +72,7 @@ class GroupAdmin(AdminBase):
 
     async def list_groups(
         self, *, states: Sequence[str] = (), timeout: float | None = None
-    ) -> list[GroupListing]:
+    ) -> CoordinatedList[GroupListing]:
         """Return the groups of all brokers, sorted by name.
 
         Retries until the time-out while a broker fails, or coordinators move or load. Groups whose
@@ -82,13 +84,6 @@ class GroupAdmin(AdminBase):
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
-        groups, _ = await self._list_groups(states, timeout)
-        return groups
-
-    async def _list_groups(
-        self, states: Sequence[str], timeout: float | None
-    ) -> tuple[list[GroupListing], set[int]]:
-        """The groups, and the offline partitions, whose groups are missing."""
         request = ListGroupsRequest(states_filter=list(states), wants_left_out=True)
         answers = await list_on_all_brokers(
             self._cluster, request, ListGroupsResponse, "groups", self._timeout(timeout)
@@ -98,7 +93,7 @@ class GroupAdmin(AdminBase):
             for answer in answers.values()
             for g in answer.groups
         }
-        return [found[name] for name in sorted(found)], offline(answers.values())
+        return CoordinatedList((found[name] for name in sorted(found)), offline(answers.values()))
 
     async def describe_group(self, group: str, *, timeout: float | None = None) -> GroupDescription:
         """State, assignor and members of a group, with the partitions of each member.
@@ -301,11 +296,39 @@ class GroupAdmin(AdminBase):
     ) -> None:
         """Delete committed offsets of partitions that no member subscribes to (KIP-496).
 
+        A share group must have no members, and loses its offsets in all partitions of these
+        topics, so all of them have to be given.
+
         Raises:
             GroupNotFoundError, GroupNotEmptyError, PegelError.
         """
-        for portion in in_portions(partitions):
-            await self._delete_offsets(group, portion, self._timeout(timeout))
+        wait = self._timeout(timeout)
+        try:
+            for portion in in_portions(partitions):
+                await self._delete_offsets(group, portion, wait)
+        except GroupNotFoundError:
+            if not await self._delete_positions_of_other_kind(group, partitions, wait):
+                raise
+
+    async def _delete_positions_of_other_kind(
+        self, group: str, partitions: Sequence[TopicPartition | tuple[str, int]], timeout: float
+    ) -> bool:
+        """Return False if the group is of no other kind."""
+        described = (await self.describe_groups([group], timeout=timeout)).get(group)
+        if described is None or (kind := self._group_kinds.get(described.type)) is None:
+            return False
+        topics = {topic for topic, _ in partitions}
+        positions = await kind.positions(group, timeout)
+        if others := {tp for tp in positions if tp.topic in topics}.difference(partitions):
+            raise PegelError(
+                f"{kind.type} group {group!r} can delete only the offsets of whole topics: "
+                f"include {min(others)}"
+            )
+        try:
+            await kind.delete_positions(group, sorted(topics), timeout)
+        except GroupNotEmptyError:
+            raise _has_members(group) from None
+        return True
 
     async def _delete_offsets(
         self, group: str, partitions: Sequence[TopicPartition | tuple[str, int]], timeout: float
@@ -326,7 +349,12 @@ class GroupAdmin(AdminBase):
             code = to_error_code(number)
             if code is ErrorCode.GROUP_ID_NOT_FOUND:
                 raise _no_group(group)
-            if code in {ErrorCode.NON_EMPTY_GROUP, ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC}:
+            if code is ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC:
+                raise GroupNotEmptyError(
+                    f"group {group!r} has members that subscribe to {name!r}; stop them first, or "
+                    "remove the topic from their subscriptions"
+                )
+            if code is ErrorCode.NON_EMPTY_GROUP:
                 raise _has_members(group)
             if code is not ErrorCode.NONE:
                 raise broker_error(number, f"offsets of group {group!r}", needs=needs, name=name)
@@ -339,12 +367,16 @@ class GroupAdmin(AdminBase):
         A group whose members subscribe reads all partitions of its topics.
 
         Args:
-            seconds: also find the age of the oldest unread record, which requires reading it.
+            seconds: also find the age of the oldest unread record, which requires reading it, and
+                for how long it has waited.
 
         Raises:
             PegelError: the offsets cannot be read.
         """
-        wait = self._timeout(timeout)
+        attempt = partial(self._group_lag, group, seconds)
+        return await despite_moves(self._cluster, attempt, self._timeout(timeout))
+
+    async def _group_lag(self, group: str, seconds: bool, wait: float) -> list[PartitionLag]:
         committed = await self.group_offsets(group, timeout=wait)
         described = (await self.describe_groups([group], timeout=wait)).get(group)
         wanted = set(committed)
@@ -353,15 +385,28 @@ class GroupAdmin(AdminBase):
         is_whole = described is not None and reads_whole_topics(described.protocol_type)
         known, leaders = await self._existing(wanted, wait, whole_topics=is_whole)
         lags = await self._lags(known, leaders, committed, seconds=seconds, wait=wait)
-        if described is None or described.type not in self._group_kinds:
-            activity = []
-            # Only a partition whose oldest records are gone can have lost any.
-            if seconds and (topics := [lag.topic for lag in lags if lag.start_offset]):
-                with suppress(UnsupportedVersionError):
-                    activity = (await self._activity(group, topics, wait)).topics
-            return await completed(listed(with_losses(lags, activity)))
-        kind = self._group_kinds[described.type]
-        return await self._with_progress(kind, group, lags, known, wait)
+        # Only a partition whose oldest records are gone can have lost any.
+        topics = [lag.topic for lag in lags if lag.start_offset or lag.records]
+        activity = await self._activity_if_told(group, topics, wait) if seconds and topics else None
+        kind = None if described is None else self._group_kinds.get(described.type)
+        if kind is None:
+            lags = await completed(listed(with_losses(lags, activity.topics if activity else ())))
+        else:
+            lags = await self._with_progress(kind, group, lags, known, wait)
+        if not seconds:
+            return lags
+        return await completed(listed(with_waits(lags, activity, commits=kind is None)))
+
+    async def _activity_if_told(
+        self, group: str, topics: Sequence[str], wait: float
+    ) -> DescribeGroupActivityResponse | None:
+        try:
+            response = await self._activity(group, topics, wait)
+        except UnsupportedVersionError:
+            return None
+        if response.error_code not in {ErrorCode.NONE, ErrorCode.GROUP_ID_NOT_FOUND}:
+            raise broker_error(response.error_code, f"group {group!r}")
+        return response
 
     async def _with_progress(
         self,
@@ -402,7 +447,7 @@ class GroupAdmin(AdminBase):
         )
         readable = {tp: Readable(starts[tp].offset, ends[tp].offset) for tp in led}
         positions = {tp: one.offset for tp, one in committed.items()}
-        unread = await find_unread(
+        unread, error = await find_unread(
             self._cluster, positions, readable, leaders, with_ages=seconds, timeout=wait
         )
         now = self._cluster.clock.wall_ms() / 1000
@@ -415,6 +460,7 @@ class GroupAdmin(AdminBase):
                 end_offset=ends[tp].offset,
                 records=unread[tp].records,
                 seconds=unread[tp].seconds(now) if seconds else None,
+                error=error if seconds and unread[tp].seconds(now) is None else None,
             )
             if tp in starts
             else PartitionLag(
@@ -441,6 +487,9 @@ class GroupAdmin(AdminBase):
         if not names:
             return {}, {}
         response = await self._cluster.metadata.fetch(names, timeout=wait)
+        for topic in response.topics:
+            if topic.error_code and topic.error_code not in _ABSENT:
+                raise broker_error(topic.error_code, f"topic {topic.name!r}")
         leaders = {
             TopicPartition(t.name or "", p.partition_index): p.leader_id
             for t in response.topics

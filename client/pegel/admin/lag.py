@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
@@ -11,12 +10,13 @@ from pegel.cluster.cluster import Cluster
 from pegel.errors import PegelError
 from pegel.monitoring.lag import LagClock, Readable, RecordAt, Unread, deleted_unread
 from pegel.monitoring.leaders import Leader, LeaderQuestions
-from pegel.protocol.messages.describe_group_activity import TopicActivity
+from pegel.protocol.messages.describe_group_activity import (
+    DescribeGroupActivityResponse,
+    TopicActivity,
+)
 from pegel.runtime.steps import listed
 from pegel.runtime.turns import completed
 from pegel.types import TopicPartition
-
-_log = logging.getLogger("pegel.admin")
 
 # Unless ages are wanted, a partition is read only to see whether any record is left. That is worth
 # a batch for lags that a few markers could explain, and for some more partitions, smallest first.
@@ -32,8 +32,8 @@ async def find_unread(
     *,
     with_ages: bool,
     timeout: float,
-) -> dict[TopicPartition, Unread]:
-    """Return what is unread in each readable partition.
+) -> tuple[dict[TopicPartition, Unread], PegelError | None]:
+    """Return what is unread in each readable partition, and the first error.
 
     If a partition cannot be read in time, all of its offsets count, and their age is unknown.
     """
@@ -46,10 +46,14 @@ async def find_unread(
         small = sum(len(offsets) <= _FEW_MARKERS for offsets in searches.values())
         by_size = sorted(searches.items(), key=lambda search: len(search[1]))
         searches = dict(by_size[: small + _MORE_PARTITIONS])
-    questions = LeaderQuestions(cluster.pool, cluster.random, timeout=timeout, on_error=_on_error)
+    errors: list[PegelError] = []
+    questions = LeaderQuestions(
+        cluster.pool, cluster.random, timeout=timeout, on_error=errors.append
+    )
     clock.note_found(await questions.next_records(searches, leaders, at_most=len(searches)))
     unread = (clock.unread(place, readable[place.partition]) for place in places)
-    return dict(zip(readable, await completed(listed(unread)), strict=True))
+    found = dict(zip(readable, await completed(listed(unread)), strict=True))
+    return found, errors[0] if errors else None
 
 
 def with_losses(
@@ -70,5 +74,32 @@ def with_losses(
     return (replace(lag, lost=lost(lag)) for lag in lags)
 
 
-def _on_error(error: PegelError) -> None:
-    _log.debug("cannot read a group's next record: %s", error)
+def with_waits(
+    lags: Sequence[PartitionLag], activity: DescribeGroupActivityResponse | None, *, commits: bool
+) -> Iterator[PartitionLag]:
+    """Add for how long the oldest unread records have waited; see ``pegel.monitoring.lag``.
+
+    If the group is of a kind that ``commits``, its offsets show since when it has stood still.
+    """
+    topics, members = (activity.topics, activity.members) if activity else ((), ())
+    told = {(t.topic_name, p.partition_index): p for t in topics for p in t.partitions}
+    # Without an offset in a partition, the group may still be busy with its other partitions.
+    elsewhere_ms = min(
+        (one.unchanged_ms for one in told.values()),
+        default=max((member.age_ms for member in members), default=-1),
+    )
+
+    def waited(lag: PartitionLag) -> float | None:
+        # Records that cannot be read may be markers, for which nobody waits.
+        if not lag.records or lag.error is not None:
+            return 0.0 if lag.records == 0 else None
+        one = told.get((lag.topic, lag.partition))
+        if one is not None and one.saw_arrival:
+            return one.waited_ms / 1000
+        still_ms = elsewhere_ms if one is None else one.unchanged_ms
+        bounds = [] if one is None or one.waited_ms < 0 else [one.waited_ms / 1000]
+        if commits and still_ms >= 0 and lag.seconds is not None:
+            bounds.append(min(still_ms / 1000, lag.seconds))
+        return max(bounds, default=None)
+
+    return (replace(lag, waited=waited(lag)) for lag in lags)

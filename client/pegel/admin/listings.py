@@ -17,6 +17,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.errors import (
     PegelError,
     RequestTimeoutError,
+    TopicNotFoundError,
     broker_error,
     is_better_reason,
     is_shut_out,
@@ -36,6 +37,12 @@ TRANSACTIONS_TOPIC = "__transaction_state"
 
 # The default of transaction.max.timeout.ms. Kafka's own tool suspects no younger transaction.
 _LONGEST_TRANSACTION_MINUTES = 15
+# Values of ``HeldBack.why_unknown`` that do not mean that anything has failed.
+HIDDEN_FROM_USER = "this user may not describe its transactional id"
+MAY_BE_UNLISTED = (
+    "these brokers may not list all transactions, so it counts as hanging only "
+    f"{_LONGEST_TRANSACTION_MINUTES} minutes after its last write"
+)
 
 T = TypeVar("T")
 M = TypeVar("M", bound=Message)
@@ -74,7 +81,8 @@ async def despite_moves(
             return await _while_none_is_fenced(cluster, attempt(left))
         except PegelError as error:
             # Brokers that have never let this client in will not change their minds.
-            if not error.retriable or (is_shut_out(error) and not cluster.metadata.view.brokers):
+            is_stranger = is_shut_out(error) and not cluster.metadata.view.brokers
+            if not error.retriable or is_stranger or isinstance(error, TopicNotFoundError):
                 raise
             if reason is None or is_better_reason(error, reason, left=left, timeout=timeout):
                 reason = error
@@ -141,14 +149,11 @@ def why_unlisted(
         if producer.producer_id in listed:
             continue
         if producer.producer_id in hidden:
-            reasons[tp] = "this user may not describe its transactional id"
+            reasons[tp] = HIDDEN_FROM_USER
         elif offline_partitions:
             reasons[tp] = f"{TRANSACTIONS_TOPIC}-{min(offline_partitions)} is offline"
         elif may_omit_more and not 0 <= producer.last_written_ms < timed_out_before_ms:
-            reasons[tp] = (
-                "these brokers may not list all transactions, so it counts as hanging only "
-                f"{_LONGEST_TRANSACTION_MINUTES} minutes after its last write"
-            )
+            reasons[tp] = MAY_BE_UNLISTED
     return reasons
 
 

@@ -17,6 +17,7 @@ from pegel.admin.listings import (
 )
 from pegel.admin.types import (
     OPEN_STATES,
+    CoordinatedList,
     HeldBack,
     ProducerDescription,
     TransactionDescription,
@@ -63,10 +64,10 @@ class TransactionAdmin(AdminBase):
         states: Sequence[str] = (),
         producer_ids: Sequence[int] = (),
         timeout: float | None = None,
-    ) -> list[TransactionListing]:
+    ) -> CoordinatedList[TransactionListing]:
         """Return the transactional ids of all coordinators, sorted by name.
 
-        Waits for coordinators that are moving or loading, until the time-out. Ids whose
+        Retries until the time-out while a broker fails, or coordinators move or load. Ids whose
         partition of ``__transaction_state`` is offline are missing.
 
         Args:
@@ -76,13 +77,6 @@ class TransactionAdmin(AdminBase):
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
-        transactions, _ = await self._list_transactions(states, producer_ids, timeout)
-        return transactions
-
-    async def _list_transactions(
-        self, states: Sequence[str], producer_ids: Sequence[int], timeout: float | None
-    ) -> tuple[list[TransactionListing], set[int]]:
-        """The transactional ids, and the offline partitions, whose ids are missing."""
         answers = await self._ask_for_transactions(states, producer_ids, self._timeout(timeout))
         found = {
             t.transactional_id: TransactionListing(
@@ -91,7 +85,7 @@ class TransactionAdmin(AdminBase):
             for node_id, answer in answers.items()
             for t in answer.transaction_states
         }
-        return [found[name] for name in sorted(found)], offline(answers.values())
+        return CoordinatedList((found[name] for name in sorted(found)), offline(answers.values()))
 
     async def _ask_for_transactions(
         self, states: Sequence[str], producer_ids: Sequence[int], wait: float
@@ -201,6 +195,12 @@ class TransactionAdmin(AdminBase):
     ) -> dict[TopicPartition, tuple[ProducerDescription, ...]]:
         """With ``only_open``, brokers may leave out the producers that are in no transaction."""
         wanted = [TopicPartition(*tp) for tp in partitions]
+        attempt = partial(self._ask_for_producers, wanted, only_open)
+        return await despite_moves(self._cluster, attempt, wait)
+
+    async def _ask_for_producers(
+        self, wanted: Sequence[TopicPartition], only_open: bool, wait: float
+    ) -> dict[TopicPartition, tuple[ProducerDescription, ...]]:
         found: dict[TopicPartition, tuple[ProducerDescription, ...]] = {}
         for leader, led in (await self._by_leader(wanted, wait)).items():
             for portion in in_portions(led):

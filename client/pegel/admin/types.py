@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import IntEnum
-from typing import Literal
+from typing import Literal, TypeVar
 
+from pegel.errors import PegelError
 from pegel.runtime.plurals import disambiguate
 from pegel.security.acl.authorizer import Decision
 from pegel.types import CommittedOffset, TopicPartition
 
 # After this many seconds without a heartbeat, a classic member counts as lost.
 _CLASSIC_SILENCE_MAX = 10.0
+
+_Entry = TypeVar("_Entry")
 
 
 class ConfigResourceType(IntEnum):
@@ -162,6 +165,18 @@ class ElectionResult:
     partition: int
     error: str | None
     elected: bool
+
+
+class CoordinatedList(list[_Entry]):
+    """A list of groups or transactions.
+
+    ``offline`` has the partitions of the coordinators' topic whose entries are missing. Apache
+    Kafka and brokers before 0.5.0 name none.
+    """
+
+    def __init__(self, entries: Iterable[_Entry] = (), offline: Iterable[int] = ()) -> None:
+        super().__init__(entries)
+        self.offline = frozenset(offline)
 
 
 @dataclass(frozen=True, slots=True)
@@ -364,6 +379,11 @@ class PartitionLag:
     ``lost`` is an upper bound on the records that were deleted before a consumer group had
     committed them. If ``seconds`` was requested, Pegel's brokers add those that the group has
     skipped within the last hour.
+
+    ``seconds`` goes by the record's timestamp, which a backfill sets far into the past. ``waited``
+    is for how long the record has been waiting at least, by the brokers' clock. It is found along
+    with ``seconds``, and is ``None`` if the brokers do not tell. ``error`` says why the record
+    could not be read, if so.
     """
 
     topic: str
@@ -375,6 +395,8 @@ class PartitionLag:
     seconds: float | None
     progress: ShareProgress | None = None
     lost: int = 0
+    waited: float | None = None
+    error: PegelError | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,6 +12,10 @@ The brokers' metrics, the exporter, the command line and the live page all follo
 The time comes from two sources. While a partition is being watched, each collection notes its log
 end offset with the current time; for an offset between two of them, the time is interpolated.
 Older records have the timestamp of their batch.
+
+A timestamp tells a record's age, but not for how long it has waited: a backfill writes old
+timestamps. Alerts and diagnoses go by the wait. If nobody saw a record arrive, it has waited since
+the group reached it, by the coordinator's clock; a later timestamp only shortens that wait.
 """
 
 from __future__ import annotations
@@ -26,6 +30,8 @@ from pegel.types import TopicPartition
 
 # Collections remembered per partition: an hour at intervals of ten seconds.
 MAX_LOOKS = 360
+# Beyond that, intervals are merged up to this share of their age, which bounds the error.
+_MERGED_SHARE = 0.1
 # Collections used to determine the speed.
 TREND_LOOKS = 6
 
@@ -103,6 +109,13 @@ def reads_whole_topics(protocol_type: str | None) -> bool:
     return protocol_type == "consumer"
 
 
+class Arrival(NamedTuple):
+    """A record was there at the time ``at``. Unless its arrival ``was_seen``, it came earlier."""
+
+    at: float
+    was_seen: bool
+
+
 class EndHistory:
     """The log end offsets of one partition over time (seconds). Neither ever decreases.
 
@@ -127,7 +140,24 @@ class EndHistory:
         ends.append(end)
         times.append(now)
         if len(ends) > MAX_LOOKS:
-            del ends[0], times[0]
+            self._merge_intervals(now)
+
+    def _merge_intervals(self, now: float) -> None:
+        times, kept = self._times, [0]
+        for at in range(1, len(times) - 1):
+            if times[at + 1] - times[kept[-1]] > _MERGED_SHARE * (now - times[at + 1]):
+                kept.append(at)
+        kept = [*kept, len(times) - 1][-MAX_LOOKS:]
+        self._ends, self._times = [self._ends[at] for at in kept], [times[at] for at in kept]
+
+    def arrival(self, offset: int, now: float) -> Arrival | None:
+        """When the record at ``offset`` had arrived; None before the first collection."""
+        if not self._ends:
+            return None
+        if offset < self._ends[0]:
+            return Arrival(self._times[0], was_seen=False)
+        written_at = self.written_at(offset)
+        return Arrival(now if written_at is None else written_at, was_seen=True)
 
     def written_at(self, offset: int) -> float | None:
         """Approximately when the record at ``offset`` was written.
@@ -186,6 +216,9 @@ class LagClock:
 
     def note_end(self, topic: str, partition: int, end: int, now: float) -> None:
         self._ends.setdefault((topic, partition), EndHistory()).note(end, now)
+
+    def ends(self, partition: TopicPartition) -> EndHistory | None:
+        return self._ends.get(partition)
 
     def note_lag(self, group: str, topic: str, lag: int, now: float, deleted: int = 0) -> None:
         self._trends.setdefault((group, topic), LagTrend()).note(lag, now, deleted)

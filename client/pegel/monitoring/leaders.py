@@ -9,16 +9,16 @@ import asyncio
 import random
 import uuid
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
 from pegel.cluster.list_offsets import ask_leader
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.cluster.request_splitting import in_portions
-from pegel.errors import PegelError
+from pegel.errors import PegelError, RequestTimeoutError, broker_error, left_out
 from pegel.monitoring.lag import RecordAt
 from pegel.monitoring.next_record import Batches, NextRecord, find_next_record
+from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import (
     FetchPartition,
     FetchRequest,
@@ -28,6 +28,7 @@ from pegel.protocol.messages.fetch import (
 )
 from pegel.protocol.messages.metadata import MetadataResponse
 from pegel.protocol.schema import NULL_UUID
+from pegel.runtime.plurals import span
 from pegel.types import TopicPartition
 
 # Partitions per request: a broker handles a request in one piece, while others wait.
@@ -132,9 +133,11 @@ class LeaderQuestions:
                 except PegelError as error:
                     self._on_error(error)
 
-        with suppress(TimeoutError):  # use what has arrived; the others are requested next time
+        try:
             async with asyncio.timeout(self._timeout):
                 await asyncio.gather(*(ask() for _ in wanted[:_RECORDS_AT_A_TIME]))
+        except TimeoutError:  # use what has arrived; the others are requested next time
+            self._on_error(RequestTimeoutError(f"leaders sent no records in {span(self._timeout)}"))
         return found
 
     async def _read(
@@ -146,8 +149,12 @@ class LeaderQuestions:
         # Only the first kind of read names aborted transactions, but it stops at an open one.
         for committed in (True, False):
             data = await self._fetch(tp.topic, leader, wanted, committed=committed)
-            if data is None or data.error_code:
+            if data is None:
+                raise left_out(str(tp))
+            if data.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:  # it has just been deleted
                 break
+            if data.error_code:
+                raise broker_error(data.error_code, str(tp), needs="read", name=tp.topic)
             if isinstance(data.records, bytes | bytearray | memoryview) and len(data.records):
                 aborted = [(a.producer_id, a.first_offset) for a in data.aborted_transactions or ()]
                 return Batches(data.records, aborted, is_decided=committed)

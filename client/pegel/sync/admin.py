@@ -13,6 +13,7 @@ from pegel.admin.types import (
     ClusterDescription,
     ConfigEntry,
     ConfigResource,
+    CoordinatedList,
     ElectionResult,
     Explanation,
     Feature,
@@ -354,10 +355,10 @@ class Admin:
 
     def list_groups(
         self, *, states: Sequence[str] = (), timeout: float | None = None
-    ) -> list[GroupListing]:
+    ) -> CoordinatedList[GroupListing]:
         """Return the groups of all brokers, sorted by name.
 
-        Waits for coordinators that are moving or loading, until the time-out. Groups whose
+        Retries until the time-out while a broker fails, or coordinators move or load. Groups whose
         partition of ``__consumer_offsets`` is offline are missing.
 
         Args:
@@ -444,6 +445,9 @@ class Admin:
     ) -> None:
         """Delete committed offsets of partitions that no member subscribes to (KIP-496).
 
+        A share group must have no members, and loses its offsets in all partitions of these
+        topics, so all of them have to be given.
+
         Raises:
             GroupNotFoundError, GroupNotEmptyError, PegelError.
         """
@@ -459,7 +463,8 @@ class Admin:
         A group whose members subscribe reads all partitions of its topics.
 
         Args:
-            seconds: also find the age of the oldest unread record, which requires reading it.
+            seconds: also find the age of the oldest unread record, which requires reading it, and
+                for how long it has waited.
 
         Raises:
             PegelError: the offsets cannot be read.
@@ -762,10 +767,10 @@ class Admin:
         states: Sequence[str] = (),
         producer_ids: Sequence[int] = (),
         timeout: float | None = None,
-    ) -> list[TransactionListing]:
+    ) -> CoordinatedList[TransactionListing]:
         """Return the transactional ids of all coordinators, sorted by name.
 
-        Waits for coordinators that are moving or loading, until the time-out. Ids whose
+        Retries until the time-out while a broker fails, or coordinators move or load. Ids whose
         partition of ``__transaction_state`` is offline are missing.
 
         Args:

@@ -68,12 +68,14 @@ def test_a_decreasing_log_end_resets_the_samples() -> None:
     assert ends.written_at(55) == 35.0
 
 
-def test_the_number_of_samples_is_limited() -> None:
-    ends = EndHistory()
-    for look in range(3 * MAX_LOOKS):
-        ends.note(look, float(look))
-    assert len(ends._ends) == len(ends._times) == MAX_LOOKS
-    assert ends.written_at(0) is None
+def test_old_samples_are_merged_with_an_error_of_a_tenth_of_their_age_at_most() -> None:
+    ends, rng, arrivals = EndHistory(), random.Random(1), []
+    for now in range(30 * MAX_LOOKS):
+        arrivals += [now] * (rng.randrange(200) if now and rng.random() < 0.02 else 0)
+        ends.note(len(arrivals), float(now))
+        assert len(ends._ends) == len(ends._times) <= MAX_LOOKS
+    for offset, at in enumerate(arrivals):
+        assert ends.written_at(offset) == pytest.approx(at, abs=1 + (30 * MAX_LOOKS - at) / 10)
 
 
 def test_the_time_to_catch_up_follows_from_the_current_rate() -> None:

@@ -16,6 +16,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pegel
+from pegel.errors import ProducerFencedError
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.testing import LocalCluster
 from tests.grafana.load import TOPIC
@@ -26,6 +27,7 @@ pytestmark = MARKS
 GROUP = "billing"
 DESCRIBE = "pegel groups describe GROUP"
 EXPLAIN = "pegel explain --group GROUP"
+FORGET = "pegel groups delete-offsets GROUP --topic TOPIC --execute"
 
 
 @contextmanager
@@ -170,15 +172,47 @@ def test_a_consumer_hangs(trial: Trial, stage: Scene) -> None:
     trial.clears()
 
 
+def _drop_a_topic(trial: Trial, tmp_path: Path, *, is_trimmed: bool) -> None:
+    """A service goes on with one topic, and leaves its offset in another behind."""
+    with (
+        LocalCluster(brokers=1, settings=SETTINGS) as cluster,
+        watched(tmp_path, cluster) as stack,
+        pegel.Client(cluster.bootstrap) as client,
+    ):
+        trial.on(Scene(cluster, stack))
+        trial.names(1, TOPIC="dropped", GROUP=GROUP)
+        for topic in "dropped", "kept":
+            client.create_topic(topic, partitions=1)
+        client.send_many("dropped", [b"x"] * 100)
+        client.admin.alter_group_offsets(GROUP, {("dropped", 0): 10})
+        with client.consumer("kept", group=GROUP) as consumer:
+            consumer.wait_for_assignment(60)
+            if is_trimmed:
+                client.admin.delete_records({("dropped", 0): 50})
+            trial.fires(120)
+            trial.do(FORGET)
+            trial.clears()
+
+
+@tries("PegelStalledConsumer", do={FORGET: "^done"})
+def test_a_dropped_topic_looks_like_a_stall(trial: Trial, tmp_path: Path) -> None:
+    _drop_a_topic(trial, tmp_path, is_trimmed=False)
+
+
+@tries("PegelGroupLostRecords", do={FORGET: "^done"})
+def test_a_dropped_topic_looks_like_a_loss(trial: Trial, tmp_path: Path) -> None:
+    _drop_a_topic(trial, tmp_path, is_trimmed=True)
+
+
 @tries(
     "PegelLagGrowing",
     look={DESCRIBE: rf"^.*{TOPIC} +\d.* \d{{3,}}", "pegel_group_catch_up_seconds": ""},
-    do={EXPLAIN: "is slow"},
+    do={EXPLAIN: "is slow", FORGET: "^done"},
 )
 def test_a_consumer_is_too_slow(trial: Trial, stage: Scene) -> None:
     """It reads one batch per second; then it is made faster."""
     trial.on(stage)
-    trial.names(1, GROUP="slow")
+    trial.names(1, GROUP="slow", TOPIC=TOPIC)
     pause, stop = 1.0, threading.Event()
 
     async def read(client: pegel.AsyncClient) -> None:
@@ -202,6 +236,7 @@ def test_a_consumer_is_too_slow(trial: Trial, stage: Scene) -> None:
     finally:
         stop.set()
         reader.join()
+        trial.do(FORGET)
         trial.run("pegel groups delete slow")
 
 
@@ -273,31 +308,36 @@ def test_the_topic_for_dead_letters_is_missing(trial: Trial, stage: Scene) -> No
         "pegel transactions hanging": "there are no hanging transactions",
         "pegel explain TOPIC PARTITION": "pegel transactions abort",
     },
-    do={"pegel transactions hanging --abort": "there are no hanging transactions"},
+    do={
+        "pegel transactions hanging --abort": "there are no hanging transactions",
+        "pegel transactions abort TRANSACTIONAL_ID": "has no open transaction",
+    },
 )
 def test_a_transaction_stays_open(trial: Trial, stage: Scene) -> None:
-    """Its only record has a timestamp that is an hour old, so that nobody has to wait."""
     trial.on(stage)
-    trial.names(1, TOPIC=TOPIC, PARTITION=0)
+    trial.names(1, TOPIC=TOPIC, PARTITION=0, TRANSACTIONAL_ID="held")
     stop = threading.Event()
 
     async def hold(client: pegel.AsyncClient) -> None:
-        async with client.producer(transactional_id="held") as producer, producer.transaction():
-            await producer.send(
-                TOPIC, b"old", partition=0, timestamp=int((time.time() - 3600) * 1000)
-            )
-            await asyncio.to_thread(stop.wait)
+        with contextlib.suppress(ProducerFencedError):
+            async with (
+                client.producer(transactional_id="held", transaction_timeout=900) as producer,
+                producer.transaction(),
+            ):
+                await producer.send(TOPIC, b"held", partition=0)
+                await asyncio.to_thread(stop.wait)
 
     holder = threading.Thread(target=stage.ask, args=(hold,))
     holder.start()
     try:
         trial.fires(120)
         trial.look()
-        trial.do("pegel transactions")
+        trial.do("pegel transactions hanging")
+        trial.do("pegel transactions abort")
+        trial.clears()
     finally:
         stop.set()
         holder.join()
-    trial.clears()
 
 
 @tries(

@@ -22,7 +22,8 @@ from tests.grafana.theatre import Scene
 
 F = TypeVar("F", bound=Callable[..., None])
 _PLACEHOLDER = re.compile(
-    r"HOST:9644|:9092|\b(?:BACKUP|DATA_DIR|TOPIC|PARTITION|GROUP|FILE|LIMIT|BYTE|OFFSET|PID|ID|N)\b"
+    r"HOST:9644|:9092|\b(?:BACKUP|DATA_DIR|TOPIC|PARTITION|GROUP|FILE|LIMIT|BYTE|OFFSET|PID|ID|N"
+    r"|TRANSACTIONAL_ID)\b"
 )
 READY_SECONDS = 60.0
 # The runbook's command that restarts a node.

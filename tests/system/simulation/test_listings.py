@@ -109,6 +109,7 @@ def test_calls_that_only_read_outlast_the_death_of_a_broker(failure, node):
                 "lag": admin.group_lag(OLDEST, seconds=True, **wait),
                 "activity": admin.group_activity(OLDEST, **wait),
                 "hanging": search(admin, (), 15.0),
+                "producers": admin.describe_producers([PLACE, (GROUPS.topic, 1)], **wait),
                 "directories": admin.describe_log_dirs(**wait),
                 "topics": admin.list_topics(**wait),
                 "topic": admin.describe_topic("t", offsets=True, **wait),

@@ -76,7 +76,9 @@ def test_health_says_that_deletions_wait(site: DisasterSite, jump_ms: int, healt
     start_with(site, {})
     site.nodes[1].clock.wall_offset_ms = jump_ms
     site.wait(1.0)
-    assert _problems(site)["expiry held"].health is health
+    held = _problems(site)["expiry held"]
+    assert held.health is health
+    assert ("days ahead of this host's" in held.text) is (health is Health.DEGRADED)
     site.do(site.client.admin.alter_config(ConfigResourceType.BROKER, "", {"clock.doubt.ms": 0}))
     site.wait(1.0)
     assert "expiry held" not in _problems(site)

@@ -23,11 +23,13 @@ from dev.simulation.cluster.machine import Machine
 from dev.simulation.cluster.story import Story, story
 from dev.support.tiers import marked
 from pegel import AsyncClient
+from pegel.admin.admin import Admin
 from pegel.config import ClientOptions
-from pegel.errors import PegelError
+from pegel.errors import PegelError, RequestTimeoutError
 from pegel_tools.addons.page.live import Live
+from pegel_tools.health import health
 from pegel_tools.health.diagnosis import examine
-from pegel_tools.health.health import REBALANCE_SECONDS, UNREAD_SECONDS
+from pegel_tools.health.health import REBALANCE_SECONDS
 
 TRUE_AFTER = 2
 # Lines that fit on the first screen of a phone (``test_page_in_browser.py``).
@@ -251,6 +253,24 @@ def test_the_command_and_the_page_agree(failure: Callable[[Story], str]) -> None
         assert found.verdict.headline.about == screen.verdict["headline"]["about"]
 
 
+def test_the_page_is_healthy_only_while_every_check_is_answered(monkeypatch) -> None:
+    async def late(*_, timeout):
+        await asyncio.sleep(timeout)
+        raise RequestTimeoutError("no answer")
+
+    with story() as told:
+        with monkeypatch.context() as patch:
+            patch.setattr(Admin, "held_back", late)
+            screen = Screen(told)
+            told.pass_time(1.0)
+            assert (screen.verdict["health"], screen.lines) == ("unknown", [])
+            told.pass_time(2.0)
+            assert screen.verdict["health"] == "unknown"
+            assert screen.says("could not check the transactions: no answer")
+        told.pass_time(6.0)
+        assert (screen.verdict["health"], screen.lines) == ("healthy", [])
+
+
 class Reader:
     """A consumer of the group "g"; while it ``hangs``, it does not finish the batch that it has."""
 
@@ -292,20 +312,20 @@ def test_a_group_that_waits_for_a_member_is_named_while_it_waits() -> None:
         assert not screen.lines
 
 
-def test_a_group_that_does_not_read_is_named_until_it_does() -> None:
+def test_a_group_that_does_not_read_is_named_until_it_does(monkeypatch) -> None:
+    monkeypatch.setattr(health, "UNREAD_SECONDS", 8.0)
     with story() as told:
         screen, reader = Screen(told), Reader(told, "reader")
         told.pass_time(4.0)
         reader.hangs = True
 
         async def send() -> None:
-            old = told.client._cluster.clock.wall_ms() - int(1000 * (UNREAD_SECONDS - 2))
-            await told.client.send("t", b"1", timestamp=old)
+            await told.client.send("t", b"1")
 
         told.cluster.complete(told.loop, send(), 10.0)
         told.pass_time(1.0)
         assert not screen.lines, "it is not old enough"
-        told.pass_time(1.0 + TRUE_AFTER)
+        told.pass_time(7.0 + TRUE_AFTER)
         told.write(b"2")
         assert reader.read == 1
         assert screen.says("group g does not keep up with t.*stuck.*: pegel explain --group g")

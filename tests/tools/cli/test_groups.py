@@ -12,7 +12,7 @@ from unittest.mock import AsyncMock, call
 import pytest
 
 from dev.support.fake_broker import FakeCluster
-from pegel.admin.types import GroupDescription, GroupMember, PartitionLag
+from pegel.admin.types import CoordinatedList, GroupDescription, GroupMember, PartitionLag
 from pegel.errors import GroupNotFoundError, PegelError
 from pegel.producer.lines import JsonLines, PlainLines
 from pegel.protocol.record_batch import decode_batch, encode_batch
@@ -381,16 +381,16 @@ def test_the_values_of_the_list(command) -> None:
     others = [
         replace(GROUP, group=f"of-{kind}", protocol_type=kind) for kind in ("connect", "share", "")
     ]
-    command.admin._list_groups.return_value = [GROUP, *others], set()
-    command.admin._without_leader.return_value = set()
+    command.admin.list_groups.return_value = CoordinatedList([GROUP, *others])
+    command.admin.list_topics.return_value = []
     command.admin.describe_groups.return_value = {"g": GROUP}
     assert command.rows("list", "--state=STABLE")[1:3] == [
         "g Stable consumer 1 range 2",
         "of-connect Stable consumer",
     ]
     assert command.admin.mock_calls == [
-        call._list_groups(("Stable",), timeout=TIMEOUT),
-        call._without_leader("__consumer_offsets", timeout=TIMEOUT),
+        call.list_groups(states=("Stable",), timeout=TIMEOUT),
+        call.list_topics(internal=True, timeout=TIMEOUT),
         call.describe_groups(["g", "of-share", "of-"], timeout=TIMEOUT),
     ]
     assert command.json("list")["groups"][0] == {
@@ -403,8 +403,12 @@ def test_the_values_of_the_list(command) -> None:
     }
     command.run("list", "--state=typo", code=2)
     assert not command.run("list").stderr
-    command.admin._without_leader.return_value = {7}
-    assert "__consumer_offsets-7" in command.run("list").stderr
+    assert command.json("list")["unchecked"] == []
+    command.admin.list_groups.return_value = CoordinatedList([], {7})
+    why = "__consumer_offsets-7 is offline"
+    assert f"could not check the groups: {why}" in command.run("list").stderr
+    assert "no groups" not in command.run("list").stdout
+    assert command.json("list")["unchecked"] == [{"what": "groups", "why": why, "cause": "failed"}]
 
 
 def test_the_values_of_a_description(command) -> None:
@@ -437,6 +441,7 @@ def test_the_values_of_a_description(command) -> None:
         "lag": 4,
         "lost": 0,
         "lag_seconds": 1.235,
+        "waited_seconds": None,
     }
     assert found == {
         "group": "g",

@@ -23,6 +23,7 @@ from pegel.protocol.schema import Message
 from pegel.types import TopicPartition
 from pegel_tools.exporter.collect import ClusterWatch, GroupLag
 from pegel_tools.exporter.readings import readings
+from tests.tools.refusals import refuse
 
 KEY = ("g", "t")
 AGE = 3_600.0
@@ -150,3 +151,32 @@ async def test_old_and_partly_upgraded_brokers(metadata: int) -> None:
         ]
         epochs = {p.current_leader_epoch for r in asked for t in r.topics for p in t.partitions}
         assert (epochs == {-1}) == (metadata == 8)
+
+
+@pytest.mark.parametrize(
+    ("api", "unchecked"),
+    [
+        (ApiKey.LIST_GROUPS, {"groups", "lag"}),
+        (ApiKey.DESCRIBE_GROUPS, {"groups", "lag"}),
+        (ApiKey.OFFSET_FETCH, {"lag"}),
+        (ApiKey.FETCH, {"lag"}),
+        (ApiKey.LIST_OFFSETS, {"topics", "lag"}),
+    ],
+)
+async def test_an_error_in_a_response_is_not_taken_for_an_empty_one(
+    monkeypatch, api: ApiKey, unchecked: set[str]
+) -> None:
+    async def ask(broker, request, *rest, **options):
+        response = await honest(broker, request, *rest, **options)
+        if request.api_key == api:
+            refuse(response, ErrorCode.UNKNOWN_SERVER_ERROR)
+        return response
+
+    async with watched_cluster() as (_, client, watch):
+        await _commit(client, 4, 10)
+        honest = client._cluster.pool.ask
+        with monkeypatch.context() as patch:
+            patch.setattr(client._cluster.pool, "ask", ask)
+            assert (await watch.look()).unchecked == unchecked
+        assert watch.errors
+        assert (await watch.look()).unchecked == set()

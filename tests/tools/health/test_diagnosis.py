@@ -18,6 +18,7 @@ from pegel.errors import PegelError, RequestTimeoutError
 from pegel_tools.health.diagnosis import diagnose_group, find_all_problems
 from pegel_tools.health.health import Health
 from pegel_tools.health.reading import NO_CONTROLLER
+from pegel_tools.health.unchecked import Gaps
 
 
 class _LastBroker:
@@ -63,4 +64,4 @@ async def test_a_group_has_no_coordinator_if_its_own_partition_has_no_leader(
     lost: int, says: str
 ) -> None:
     with pytest.raises(PegelError, match=says):
-        await diagnose_group(cast(AsyncClient, _Leaderless(lost)), "billing", 1.0)
+        await diagnose_group(cast(AsyncClient, _Leaderless(lost)), "billing", 1.0, Gaps())

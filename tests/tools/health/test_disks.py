@@ -11,6 +11,7 @@ from pegel.admin.types import BrokerDescription, ClusterDescription
 from pegel.errors import RequestTimeoutError, UnsupportedFeatureError
 from pegel_tools.health.disks import DiskState, probe_disks
 from pegel_tools.health.problem import Health
+from pegel_tools.health.unchecked import Unchecked
 from pegel_tools.health.verdict import ClusterFacts, judge
 
 NEVER = 99.0
@@ -63,5 +64,5 @@ def test_a_busy_broker_is_told_from_a_bad_disk(kind) -> None:
 
 def test_nothing_is_promised_while_the_state_of_a_disk_is_unknown() -> None:
     cluster = ClusterDescription("c", 1, (BrokerDescription(1, "h", 9092, None, False),))
-    facts = ClusterFacts(cluster, unknown_disks={1})
-    assert (judge(facts).health, facts.can_foresee) == (Health.DEGRADED, False)
+    facts = ClusterFacts(cluster, unchecked=[Unchecked("disks", "no answer")])
+    assert (judge(facts).health, facts.can_foresee) == (Health.UNKNOWN, False)

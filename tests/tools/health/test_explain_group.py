@@ -52,9 +52,26 @@ def lag(partition: int, records: int | None, seconds: float | None = 0.0) -> Par
     ],
 )  # fmt: skip
 def test_causes_of_lag(described: GroupDescription, lags: list[PartitionLag], says: str) -> None:
-    found = explain_group(described, lags)
+    found = [one for one in explain_group(described, lags) if one.is_problem]
     assert [says in one.text for one in found] == [True]
-    assert found[0].is_problem
+
+
+@pytest.mark.parametrize(
+    ("described", "lost", "is_offered"),
+    [
+        (group(member("a")), 0, True),
+        (group(), 3, True),
+        (group(), 0, False),
+        (group(member("a", 1)), 3, False),
+        (group(member("a", target=(0,))), 3, False),
+        (group(member("a"), state="PreparingRebalance"), 3, False),
+    ],
+)
+def test_deleting_offsets_is_offered_only_for_a_topic_that_nobody_reads(
+    described: GroupDescription, lost: int, is_offered: bool
+) -> None:
+    said = " ".join(one.text for one in explain_group(described, [replace(lag(0, 5), lost=lost)]))
+    assert ("`pegel groups delete-offsets g --topic t --execute`" in said) is is_offered
 
 
 def test_a_group_without_lag() -> None:

@@ -11,11 +11,12 @@ from pegel import AsyncClient
 from pegel_broker.monitoring.metrics import group_lag
 from pegel_tools.health.health import group_problems
 from pegel_tools.health.reading import read_groups
+from pegel_tools.health.unchecked import Gaps
 
 
 async def test_health_names_a_group_that_has_lost_records():
     async def losses():
-        problems = group_problems(await read_groups(client, 60))
+        problems = group_problems(await read_groups(client, (), 60, Gaps()))
         return [one.about for one in problems if one.kind == "group lost records"]
 
     async with running_node() as node:

@@ -97,16 +97,16 @@ def test_a_broker_with_a_damaged_replica_is_not_said_to_copy_nothing() -> None:
 
 def test_a_group_that_makes_no_progress_is_named_but_the_cluster_is_healthy() -> None:
     def group(name: str, members: int, seconds: float) -> GroupState:
-        return GroupState(name, members, [PartitionLag("t", 0, None, 0, 9, 9, seconds)])
+        return GroupState(name, members, [PartitionLag("t", 0, None, 0, 9, 9, 1e6, waited=seconds)])
 
     verdict = _judge(groups=[group("fine", 1, 20), group("stuck", 2, 600), group("gone", 0, 6_000)])
     assert verdict.health is Health.HEALTHY
     gone, stuck = [problem.text for problem in verdict.problems]
     assert gone == (
-        "group gone does not keep up with t: its oldest unread record is 100 min old (no consumer "
-        "is running)"
+        "group gone does not keep up with t: its oldest unread record has waited for 100 min (no "
+        "consumer is running)"
     )
-    assert stuck.endswith("is 10 min old (2 members, stuck or too slow)")
+    assert stuck.endswith("for 10 min (2 members, stuck or too slow)")
 
 
 def _in_racks(*racks: str, fenced: tuple[int, ...] = ()) -> ClusterDescription:

@@ -94,7 +94,7 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     is missing. In every state, --json lists the nodes and the racks that could fail now, one at a
     time, without stopping anything ("can_lose", "can_lose_racks"). Events of the last five seconds
     may be missing. If a node is only a controller, a disk that hangs is noticed only when the
-    metadata changes.
+    metadata changes. Whatever could not be checked is named, in --json under "unchecked".
 
     \b
     0  healthy
@@ -103,7 +103,8 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
        replicas share a rack, or brokers differ in retention
     2  unavailable: a partition cannot be written, no controller leads (even
        if writes go on), or no broker responds
-    3  unknown: the cluster responds, but this user may not see its state
+    3  unknown: nothing is known to be wrong, but a check failed or timed
+       out, or this user may not see the cluster's state
 
     \b
     pegel cluster health || pegel cluster events --last 20
@@ -143,6 +144,7 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
             {
                 "health": state.name.lower(),
                 "problems": [document(problem) for problem in problems],
+                "unchecked": found.unchecked,
                 "can_lose": found.can_lose,
                 "can_lose_racks": found.can_lose_racks,
                 "writes": None
@@ -154,13 +156,14 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
             }
         )
     else:
-        colour = {Health.HEALTHY: "green", Health.DEGRADED: "yellow", Health.UNAVAILABLE: "red"}
-        echo(highlight(state.name.lower(), colour[state]))
-        if state is not Health.HEALTHY and found.verdict is not None:
+        colours = {Health.HEALTHY: "green", Health.UNAVAILABLE: "red"}
+        echo(highlight(state.name.lower(), colours.get(state, "yellow")))
+        if state in {Health.DEGRADED, Health.UNAVAILABLE} and found.verdict is not None:
             echo(f"  {found.verdict.headline.text}")
         for p in problems:
             # A problem of a healthy cluster is no good news.
-            echo(f"  {highlight(p.text, colour[max(p.health, Health.DEGRADED)])}: {p.command}")
+            text = highlight(p.text, "red" if p.health is Health.UNAVAILABLE else "yellow")
+            echo(f"  {text}: {p.command}" if p.command else f"  {text}")
         if state is Health.DEGRADED and found.can_lose is not None:
             echo(f"  {_can_lose('node', found.can_lose)}")
             if found.can_lose_racks is not None:
@@ -177,8 +180,13 @@ def _can_lose(what: str, safe: Sequence[object]) -> str:
 
 def _print_unknown(refused: str, as_json: bool) -> None:
     """The cluster may be healthy: it is this user that it rejects."""
+    from pegel_tools.health.unchecked import Cause, Unchecked
+
     if as_json:
-        print_json({"health": "unknown", "problems": [], "refused": refused})
+        unchecked = [Unchecked("cluster", refused, Cause.DENIED).document()]
+        print_json(
+            {"health": "unknown", "problems": [], "unchecked": unchecked, "refused": refused}
+        )
     else:
         echo(highlight("unknown", "yellow"))
         echo(f"  {refused}")

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from pegel_tools.cli.options import cluster_options, connect, json_option
-from pegel_tools.cli.output import echo, highlight, print_json, print_table
+from pegel_tools.cli.output import echo, highlight, print_json, print_table, warn_unchecked
 from pegel_tools.cli.value_types import PARTITION
 
 if TYPE_CHECKING:
@@ -55,15 +55,20 @@ async def explain(
 
 async def _explain_group(name: str, bootstrap: str, timeout: float, as_json: bool) -> None:
     from pegel_tools.health.diagnosis import diagnose_group
+    from pegel_tools.health.unchecked import Gaps
 
+    gaps = Gaps()
     async with connect(bootstrap, timeout) as client:
-        group, found = await diagnose_group(client, name, timeout)
+        group, found = await diagnose_group(client, name, timeout, gaps)
     if as_json:
         told = [{"text": one.text, "is_problem": one.is_problem} for one in found]
-        print_json({"group": name, "state": group.state, "type": group.type, "findings": told})
+        about = {"group": name, "state": group.state, "type": group.type}
+        print_json({**about, "findings": told, "unchecked": gaps.document()})
         return
     for one in found:
-        echo(highlight(_sentence(one.text), "yellow" if one.is_problem else "green"))
+        is_well = not (one.is_problem or gaps.found)
+        echo(highlight(_sentence(one.text), "green" if is_well else "yellow"))
+    warn_unchecked(gaps)
 
 
 async def _explain_topic(
@@ -71,17 +76,21 @@ async def _explain_topic(
 ) -> None:
     from pegel_tools.health.diagnosis import explain_partitions, find_obstacles
     from pegel_tools.health.explain import document
+    from pegel_tools.health.unchecked import Gaps
 
+    gaps = Gaps()
     async with connect(bootstrap, timeout) as client:
-        found = await explain_partitions(client, topic, partition, timeout)
-        obstacles = await find_obstacles(client, found, timeout)
+        found = await explain_partitions(client, topic, partition, timeout, gaps=gaps)
+        obstacles = await find_obstacles(client, found, timeout, gaps)
     if as_json:
         documents = [document(e, obstacles.get(e.partition)) for e in found]
-        print_json({"topic": topic, "partitions": documents})
-    elif partition is None:
+        print_json({"topic": topic, "partitions": documents, "unchecked": gaps.document()})
+        return
+    if partition is None:
         _print_all(found, obstacles)
     else:
         _print_one(found[0], obstacles.get(partition), last)
+    warn_unchecked(gaps)
 
 
 def clock_time(at_ms: int, today: datetime | None = None) -> str:
@@ -112,8 +121,10 @@ def _print_all(found: list[Explanation], obstacles: dict[int, Obstacle]) -> None
 
 
 def _in_words(obstacle: Obstacle) -> str:
+    from pegel_tools.health.explain import ENGINE_MAY_COMMIT
+
     since = f" (since {clock_time(obstacle.since_ms)})" if obstacle.since_ms >= 0 else ""
-    return f"{obstacle.text}{since}: {obstacle.command}"
+    return f"{obstacle.text}{since}. `{obstacle.command}` ends it now, {ENGINE_MAY_COMMIT}"
 
 
 def _print_one(e: Explanation, obstacle: Obstacle | None, last: int) -> None:

@@ -13,11 +13,12 @@ from pegel.monitoring.lag import total_lag
 from pegel.runtime.plurals import counted, no_partition
 from pegel_tools.addons.queues.group_tables import ShareGroupView
 from pegel_tools.cli.configs import ConfigOptions, config_options, show_configs
+from pegel_tools.cli.delete_offsets import delete_offsets
 from pegel_tools.cli.deleting import delete_each
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import as_seen
 from pegel_tools.cli.options import cluster_options, connect, json_option
-from pegel_tools.cli.output import echo, highlight, print_json, print_table, warn_incomplete
+from pegel_tools.cli.output import echo, highlight, print_json, print_table, warn_unchecked
 from pegel_tools.cli.times import show_seconds
 from pegel_tools.cli.value_types import PAST_TIME
 
@@ -78,7 +79,11 @@ def groups() -> None:
     pegel groups configs billing --set consumer.session.timeout.ms=60000
     pegel groups reset-offsets billing --to-earliest    # shows what it would do
     pegel groups reset-offsets billing --to-earliest --execute
+    pegel groups delete-offsets billing --topic refunds --execute
     """
+
+
+groups.add_command(delete_offsets)
 
 
 @groups.command("list")
@@ -102,12 +107,14 @@ async def list_groups(
     pegel groups list --state Empty --json | jq -r '.groups[].group'
     """
     from pegel_tools.health.listings import listed_groups
+    from pegel_tools.health.unchecked import Gaps, Unchecked
 
     async with connect(bootstrap, timeout) as client:
         listed, why_incomplete = await listed_groups(client.admin, timeout, states)
         names = [g.group for g in listed if g.protocol_type in {"consumer", "share", ""}]
         described = await client.admin.describe_groups(names, timeout=timeout)
-    warn_incomplete(why_incomplete)
+    gaps = Gaps([Unchecked("groups", why_incomplete)])
+    warn_unchecked(gaps)
     rows = [(g, described.get(g.group)) for g in listed]  # a group may have been deleted in between
     if as_json:
         print_json(
@@ -122,9 +129,12 @@ async def list_groups(
                         "coordinator": None if d is None else d.coordinator,
                     }
                     for g, d in rows
-                ]
+                ],
+                "unchecked": gaps.document(),
             }
         )
+    elif not rows and gaps.found:
+        echo("the other coordinators list none")
     elif not rows:
         echo(f"no groups{as_seen()}; `pegel consume TOPIC --group NAME` creates one")
     else:
@@ -148,8 +158,9 @@ async def list_groups(
 async def describe(names: tuple[str, ...], bootstrap: str, timeout: float, as_json: bool) -> None:
     """Show the members, offsets and lag of groups.
 
-    Lag is shown as the number of unread records and the age of the oldest one. For a share group,
-    it shows the jobs that wait, run, wait for a retry or were given up, and the last error.
+    Lag is shown as the number of unread records and the age of the oldest one, by its timestamp.
+    For a share group, it shows the jobs that wait, run, wait for a retry or were given up, and the
+    last error.
 
     \b
     pegel groups describe billing
@@ -444,6 +455,7 @@ def _details(group: GroupDescription, lags: Sequence[PartitionLag]) -> dict[str,
                 "lag": lag.records,
                 "lost": lag.lost,
                 "lag_seconds": None if lag.seconds is None else round(lag.seconds, 3),
+                "waited_seconds": None if lag.waited is None else round(lag.waited, 3),
                 **({} if view is None else view.partition_document(lag)),
             }
             for lag in lags

@@ -11,10 +11,14 @@ import json
 import re
 import sys
 from collections.abc import Iterable, Sequence
+from typing import TYPE_CHECKING
 
 import click
 
 from pegel.runtime.untrusted_text import visible, visible_json
+
+if TYPE_CHECKING:
+    from pegel_tools.health.unchecked import Gaps
 
 # Lone surrogates, which never occur in valid text: they mark where colours begin and end.
 _COLOURS = {"red": "\ud801", "yellow": "\ud802", "green": "\ud803"}
@@ -113,10 +117,10 @@ def numbers(values: Iterable[int]) -> str:
     return ",".join(map(str, values))
 
 
-def warn_incomplete(reason: str) -> None:
-    """Say that a list may lack entries, if there is a reason."""
-    if reason:
-        echo(f"pegel: this list may be incomplete, because {reason}", err=True)
+def warn_unchecked(gaps: Gaps) -> None:
+    """Say what could not be checked, so that the output may lack it."""
+    for one in gaps.found:
+        echo(f"pegel: {one.text}", err=True)
 
 
 def warn_outdated() -> None:

@@ -11,7 +11,7 @@ from pegel.runtime.plurals import counted
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import as_seen
 from pegel_tools.cli.options import cluster_options, connect, json_option
-from pegel_tools.cli.output import echo, highlight, print_json, print_table, warn_incomplete
+from pegel_tools.cli.output import echo, highlight, print_json, print_table, warn_unchecked
 from pegel_tools.cli.times import show_seconds
 
 if TYPE_CHECKING:
@@ -45,6 +45,7 @@ async def list_transactions(bootstrap: str, timeout: float, only_open: bool, as_
     """
     from pegel.admin.types import OPEN_STATES
     from pegel_tools.health.listings import listed_transactions
+    from pegel_tools.health.unchecked import Gaps, Unchecked
 
     async with connect(bootstrap, timeout) as client:
         listed, why_incomplete = await listed_transactions(
@@ -52,10 +53,13 @@ async def list_transactions(bootstrap: str, timeout: float, only_open: bool, as_
         )
         names = [t.transactional_id for t in listed]
         described = await client.admin.describe_transactions(names, timeout=timeout)
-    warn_incomplete(why_incomplete)
+    gaps = Gaps([Unchecked("transactions", why_incomplete)])
+    warn_unchecked(gaps)
     found = sorted(described.values(), key=lambda t: t.started_ms or 1 << 62)
     if as_json:
-        print_json({"transactions": [_document(t) for t in found]})
+        print_json({"transactions": [_document(t) for t in found], "unchecked": gaps.document()})
+    elif not found and gaps.found:
+        echo("the other coordinators list none")
     elif not found:
         none = "no transaction is open" if only_open else "no producer has a transactional id"
         echo(f"{none}{as_seen()}")
@@ -114,6 +118,10 @@ async def abort(transactional_id: str, bootstrap: str, timeout: float) -> None:
     it is still running, restart it. For transactions that no coordinator knows, use `pegel
     transactions hanging --abort`.
 
+    An engine such as Flink may still commit the transaction, even after its job has stopped: it
+    does so when it recovers from a checkpoint. An abort then loses records, so restore the job
+    instead.
+
     \b
     pegel transactions abort billing-1
     """
@@ -136,6 +144,9 @@ async def hanging(
 
     They block consumers of committed records, and the compaction of old records. Exits with 1
     if a partition cannot be judged, for example because it or a coordinator is offline.
+
+    Before you use --abort, find out who wrote the records. An engine such as Flink may still count
+    on committing them, and does not write them again.
 
     \b
     pegel transactions hanging                  # in all topics
@@ -179,6 +190,7 @@ async def hanging(
             echo(f"{counted(len(found), 'transaction')} aborted")
         else:
             echo(highlight("--abort aborts them; their records are not committed", "yellow"))
+            echo("an engine such as Flink may still count on them, and not write them again")
     if unknown:
         first = next(iter(unknown))
         more = f" (and in {len(unknown) - 1} more, see --json)" if len(unknown) > 1 else ""

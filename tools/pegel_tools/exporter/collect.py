@@ -5,25 +5,27 @@ from __future__ import annotations
 import asyncio
 import logging
 import re
-from collections.abc import Awaitable, Iterable, Mapping
+from collections.abc import Awaitable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import chain
 from typing import NamedTuple, TypeVar
 
 from pegel.admin.describe_groups import describe_at
 from pegel.admin.group_kinds import GroupKind, GroupPosition
+from pegel.admin.listings import GROUPS_TOPIC, unlisted
 from pegel.admin.types import ShareProgress
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import Endpoint
 from pegel.consumer.offsets import fetch_offsets
-from pegel.errors import PegelError
+from pegel.errors import AuthorizationError, PegelError, broker_error
 from pegel.monitoring.lag import LagClock, Readable, RecordAt, behind_start, reads_whole_topics
 from pegel.monitoring.leaders import Leader, LeaderQuestions, leaders_in
 from pegel.monitoring.speed import Speeds
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
-from pegel.protocol.messages.metadata import MetadataResponseTopic
+from pegel.protocol.messages.metadata import MetadataResponse, MetadataResponseTopic
 from pegel.runtime.parsing.addresses import write_address
 from pegel.types import TopicPartition
 
@@ -32,6 +34,7 @@ T = TypeVar("T")
 
 # Records whose timestamps are requested per collection: each response includes a whole batch.
 MAX_TIMESTAMPS = 200
+PARTS = ("topics", "groups", "lag")
 _NOWHERE = GroupPosition(-1, None)
 
 
@@ -86,6 +89,7 @@ class Snapshot:
     catch_up: dict[tuple[str, str], float] = field(default_factory=dict)
     write_rates: dict[str, float] = field(default_factory=dict)
     read_rates: dict[tuple[str, str], float] = field(default_factory=dict)
+    unchecked: set[str] = field(default_factory=set)  # the ``PARTS`` that may lack series
 
 
 class ClusterWatch:
@@ -102,6 +106,7 @@ class ClusterWatch:
     ) -> None:
         """Only topics and groups whose whole name matches; ``timeout`` in seconds per request."""
         self.errors = 0
+        self._gaps = 0  # errors, and records that this user may not read
         self._cluster = cluster
         self._topics = topics
         self._groups = groups
@@ -113,9 +118,12 @@ class ClusterWatch:
         self._leaders = LeaderQuestions(
             cluster.pool, cluster.random, timeout=timeout, on_error=self._on_error
         )
+        self._records = LeaderQuestions(
+            cluster.pool, cluster.random, timeout=timeout, on_error=self._on_read_error
+        )
 
     async def look(self) -> Snapshot:
-        """Collect once. Whatever is unavailable is omitted and counted in ``errors``.
+        """Collect once. Whatever is unavailable is omitted, and its part is ``unchecked``.
 
         Raises:
             PegelError: no broker responds at all.
@@ -127,22 +135,36 @@ class ClusterWatch:
         self._cluster.metadata.view.apply(metadata)
         found.brokers = {b.node_id: write_address(b.host, b.port) for b in metadata.brokers}
         brokers = {b.node_id: Endpoint(b.node_id, b.host, b.port) for b in metadata.brokers}
-        topics = [
-            t
-            for t in metadata.topics
-            if t.name and not t.error_code and self._topics.fullmatch(t.name)
-        ]
+        topics = [t for t in metadata.topics if t.name and self._topics.fullmatch(t.name)]
         names = {topic.name for topic in topics}
         leaders = {tp: one for tp, one in leaders_in(metadata).items() if tp.topic in names}
-        await self._look_at_topics(found, topics, leaders)
-        await asyncio.gather(*(self._look_at_groups(found, e) for e in brokers.values()))
-        await self._look_at_lag(found, leaders)
+        with self._checking(found, "topics"):
+            await self._look_at_topics(found, topics, leaders)
+        with self._checking(found, "groups"):
+            lists = await asyncio.gather(
+                *(self._look_at_groups(found, e) for e in brokers.values())
+            )
+        with self._checking(found, "lag"):
+            await self._look_at_lag(found, leaders)
+        if any(p.readable is None for facts in found.topics.values() for p in facts.values()):
+            found.unchecked.add("topics")
+        if unlisted([one for one in lists if one is not None]) or _lacks_coordinator(metadata):
+            found.unchecked.add("groups")
+        if found.unchecked:  # the lag needs both of the other parts
+            found.unchecked.add("lag")
         self._clock.keep(
             {(topic, n) for topic, facts in found.topics.items() for n in facts}, set(found.members)
         )
         self._writing.keep(found.topics)
         self._reading.keep(found.lags)
         return found
+
+    @contextmanager
+    def _checking(self, found: Snapshot, part: str) -> Iterator[None]:
+        before = self._gaps
+        yield
+        if self._gaps > before:
+            found.unchecked.add(part)
 
     async def _answer_or_none(self, question: Awaitable[T]) -> T | None:
         try:
@@ -152,8 +174,16 @@ class ClusterWatch:
             return None
 
     def _on_error(self, error: PegelError) -> None:
+        self._gaps += 1
         _log.warning("%s", error)
         self.errors += 1
+
+    def _on_read_error(self, error: PegelError) -> None:
+        """An exporter may run without the right to read records, which only some ages need."""
+        if isinstance(error, AuthorizationError):
+            self._gaps += 1
+        else:
+            self._on_error(error)
 
     # -- topics
 
@@ -169,6 +199,9 @@ class ClusterWatch:
         now = self._now()
         for topic in sorted(topics, key=lambda t: t.name or ""):
             name = topic.name or ""
+            if topic.error_code:
+                self._on_error(broker_error(topic.error_code, f"topic {name!r}"))
+                continue
             facts = found.topics[name] = {}
             for p in sorted(topic.partitions, key=lambda p: p.partition_index):
                 tp = TopicPartition(name, p.partition_index)
@@ -187,19 +220,26 @@ class ClusterWatch:
 
     # -- groups
 
-    async def _look_at_groups(self, found: Snapshot, broker: Endpoint) -> None:
+    async def _look_at_groups(self, found: Snapshot, broker: Endpoint) -> ListGroupsResponse | None:
+        """Return the broker's list, if it has given one."""
         cluster, wait = self._cluster, self._timeout
+        request = ListGroupsRequest(wants_left_out=True)
         listed = await self._answer_or_none(
-            cluster.pool.ask(broker, ListGroupsRequest(), ListGroupsResponse, timeout=wait)
+            cluster.pool.ask(broker, request, ListGroupsResponse, timeout=wait)
         )
-        if listed is None or listed.error_code:
-            return
+        if listed is None:
+            return None
+        if listed.error_code:
+            self._on_error(broker_error(listed.error_code, f"groups of broker {broker.node_id}"))
+            return None
         names = [g.group_id for g in listed.groups if self._groups.fullmatch(g.group_id)]
         if not names:
-            return
+            return listed
         types = {g.group_id: g.group_type.lower() for g in listed.groups}
         described = await self._answer_or_none(describe_at(cluster, broker, names, wait, types))
-        for name, _, group in described or ():
+        for name, code, group in described or ():
+            if code:
+                self._on_error(broker_error(code, f"group {name!r}", needs="describe", name=name))
             if group is None:
                 continue
             found.members[name] = len(group.members)
@@ -207,6 +247,7 @@ class ClusterWatch:
                 found.kinds[name] = self._group_kinds[group.type]
             elif reads_whole_topics(group.protocol_type):
                 found.assigned[name] = {tp.topic for m in group.members for tp in m.partitions}
+        return listed
 
     async def _look_at_lag(self, found: Snapshot, leaders: Mapping[TopicPartition, Leader]) -> None:
         groups = sorted(found.members)
@@ -234,7 +275,7 @@ class ClusterWatch:
         }
         searches = self._clock.searches(chain.from_iterable(positions.values()), readable)
         self._clock.note_found(
-            await self._leaders.next_records(searches, leaders, at_most=MAX_TIMESTAMPS)
+            await self._records.next_records(searches, leaders, at_most=MAX_TIMESTAMPS)
         )
         for (group, topic), places in positions.items():
             self._add_unread(found, group, topic, places, readable)
@@ -252,7 +293,7 @@ class ClusterWatch:
         kind = found.kinds[group]
         positions = await kind.positions(group, self._timeout)
         led = {tp: leaders[tp].broker.node_id for tp in positions if tp in leaders}
-        progress = await kind.progress(group, led, self._timeout)
+        progress = await self._answer_or_none(kind.progress(group, led, self._timeout)) or {}
         found.progress |= {(group, tp): progress[tp] for tp in led if tp in progress}
         return positions
 
@@ -308,3 +349,10 @@ class ClusterWatch:
 
     def _now(self) -> float:
         return self._cluster.clock.wall_ms() / 1000
+
+
+def _lacks_coordinator(metadata: MetadataResponse) -> bool:
+    """Apache Kafka and brokers before 0.5.0 do not say what their lists leave out."""
+    return any(
+        p.leader_id < 0 for t in metadata.topics if t.name == GROUPS_TOPIC for p in t.partitions
+    )

@@ -83,7 +83,8 @@ group_lag_records_sum = EXPORTER.gauge(
 )
 group_lag_seconds = EXPORTER.gauge(
     "kafka_consumergroup_lag_seconds",
-    "Age of the oldest unread record; 0 if there is none. For share groups, an estimate, as if "
+    "Age of the oldest unread record; 0 if there is none. Records that arrived before the "
+    "exporter started go by their timestamps. For share groups, an estimate, as if "
     "they completed records in order.",
     *_GROUP,
     "partition",
@@ -129,6 +130,12 @@ refresh_seconds = EXPORTER.gauge(
 refreshed_at = EXPORTER.gauge(
     "pegel_exporter_last_refresh_timestamp_seconds",
     "Time of the last refresh (Unix time); 0 if there was none.",
+)
+unchecked = EXPORTER.gauge(
+    "pegel_exporter_unchecked",
+    "1 if the last refresh could not check all topics, groups or lag, so that series may be "
+    "missing.",
+    "what",
 )
 refresh_errors = EXPORTER.counter(
     "pegel_exporter_refresh_errors_total", "Requests that the cluster did not answer."

@@ -14,7 +14,7 @@ from pegel.metrics.http import HttpRequest, HttpServer, Page, text_page
 from pegel.runtime import Clock, DiskQueue, Network
 from pegel.runtime.clock import give_way
 from pegel_tools.exporter import declared as d
-from pegel_tools.exporter.collect import ClusterWatch, Snapshot
+from pegel_tools.exporter.collect import PARTS, ClusterWatch, Snapshot
 from pegel_tools.exporter.readings import readings
 
 _log = logging.getLogger("pegel.exporter")
@@ -36,7 +36,7 @@ class Exporter:
         self._watch = watch
         self._clock = clock
         self._interval = interval
-        self._found = Snapshot()
+        self._found = Snapshot(unchecked=set(PARTS))
         self._failures = 0
         self._took = 0.0
         self._looked_at = 0.0
@@ -70,7 +70,7 @@ class Exporter:
         except PegelError as error:
             _log.warning("cannot read the cluster's state: %s", error)
             self._failures += 1
-            self._found = Snapshot()
+            self._found = Snapshot(unchecked=set(PARTS))
             return False
         finally:
             self._took = self._clock.monotonic() - began
@@ -84,6 +84,7 @@ class Exporter:
         yield from readings(self._found)
         yield d.refresh_seconds, [((), self._took)]
         yield d.refreshed_at, [((), self._looked_at)]
+        yield d.unchecked, [((part,), int(part in self._found.unchecked)) for part in PARTS]
         yield d.refresh_errors, [((), self._failures + self._watch.errors)]
 
     def _metrics(self, request: HttpRequest) -> Page:

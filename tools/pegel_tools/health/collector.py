@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from enum import Enum, auto
 from typing import NamedTuple
@@ -23,14 +22,16 @@ from pegel.admin.events import (
 )
 from pegel.admin.types import ClusterDescription, TopicDescription
 from pegel.client import AsyncClient
-from pegel.errors import PegelError
+from pegel.errors import AuthorizationError, PegelError
 from pegel_tools.health import reading
 from pegel_tools.health.config_mismatch import Settings
 from pegel_tools.health.disks import DiskState, probe_disks
 from pegel_tools.health.explain import failed_replicas, fence_reasons
 from pegel_tools.health.local_nodes import local_nodes
+from pegel_tools.health.optional_apis import if_supported
 from pegel_tools.health.problem import Problem
 from pegel_tools.health.stalls import Rebalances, Replication
+from pegel_tools.health.unchecked import Gaps, Unchecked
 from pegel_tools.health.verdict import ClusterFacts
 from pegel_tools.health.view import View, view_of
 
@@ -72,6 +73,21 @@ class Collector:
         self._rebalances = Rebalances()
         self._events: deque[ClusterEvent] = deque(maxlen=_EVENTS_MAX)
         self._slow_until: dict[int, float] = {}  # by broker with a slow disk
+        self._unchecked: dict[Read, Sequence[Unchecked]] = {}  # as of each reading's last run
+
+    async def take(self, read: Read, client: AsyncClient) -> None:
+        """Run one of the methods that read, and keep what it could not check."""
+        gaps = Gaps()
+        try:
+            await read(self, client, gaps)
+        finally:
+            self._unchecked[read] = gaps.found
+            together = Gaps(one for found in self._unchecked.values() for one in found)
+            self.facts = replace(self.facts, unchecked=together.found)
+
+    def has_failed(self, read: Read) -> bool:
+        """Whether this reading's last run met an error or a time-out."""
+        return Gaps(self._unchecked.get(read, ())).has_failure
 
     def on_metadata(
         self,
@@ -104,80 +120,96 @@ class Collector:
         silent = {b.id for b in view.brokers if not b.fenced and not b.answers}
         self.facts = replace(self.facts, waiting=waiting, stalled=stalled, silent=silent)
 
-    async def watch_replication(self, client: AsyncClient) -> None:
+    async def watch_replication(self, client: AsyncClient, gaps: Gaps) -> None:
         """Ask the leaders until each offset that is behind now has moved, or stands still."""
-        await self._read_view(client)
+        for topic in self.facts.topics:
+            if not topic.partitions:  # the broker has answered with an error for this topic
+                gaps.add("topics", f"the broker did not describe the partitions of {topic.name}")
+        await self._read_view(client, gaps)
         began = self._now()
         while self.facts.undecided is None and self._replication.has_stood_since(began):
             await asyncio.sleep(_LEVELS_INTERVAL)
             is_last = self._now() - began >= self._patience.standstill
-            await self._read_view(client)
+            await self._read_view(client, gaps)
             if is_last:
                 return
 
-    async def _read_view(self, client: AsyncClient) -> None:
+    async def _read_view(self, client: AsyncClient, gaps: Gaps) -> None:
         asked = self.facts.answering
-        levels, silent = await reading.read_levels(client, asked, self._patience.request)
+        levels, silent = await reading.read_levels(client, asked, self._patience.request, gaps)
         view = view_of(self.facts.cluster, self.facts.topics, levels, asked - silent, View())
         await asyncio.sleep(0)  # both steps go through all partitions
         self.on_view(view)
 
-    async def read_moves(self, client: AsyncClient) -> None:
-        moves = await reading.moves_if_supported(client, self._patience.request)
+    async def read_history(self, client: AsyncClient, gaps: Gaps) -> None:
+        """Only Pegel has a history."""
+        asking = if_supported(reading.read_history(client, "", -1, self._patience.request), [])
+        self.on_events(await gaps.read("history", asking, []))
+
+    async def read_moves(self, client: AsyncClient, gaps: Gaps) -> None:
+        moves = await reading.read_moves(client, self._patience.request, gaps)
         self.facts = replace(self.facts, moves=moves)
 
-    async def read_nodes(self, client: AsyncClient) -> None:
-        quorum, nodes = await reading.read_controllers(client, self._patience.request)
+    async def read_nodes(self, client: AsyncClient, gaps: Gaps) -> None:
+        quorum = await reading.read_quorum(client, self._patience.request, gaps)
+        nodes = await reading.read_nodes(client, self._patience.request, gaps)
         self.facts = replace(self.facts, quorum=quorum, nodes=nodes)
 
-    async def read_transactions(self, client: AsyncClient) -> None:
-        held = await reading.held_back(client, self.facts.topics, self._patience.request)
+    async def read_transactions(self, client: AsyncClient, gaps: Gaps) -> None:
+        held = await reading.held_back(client, self.facts.topics, self._patience.request, gaps)
         self.facts = replace(self.facts, held=held)
 
-    async def read_groups(self, client: AsyncClient) -> None:
-        groups = await reading.read_groups(client, self._patience.request)
+    async def read_groups(self, client: AsyncClient, gaps: Gaps) -> None:
+        groups = await reading.read_groups(client, self.facts.topics, self._patience.request, gaps)
         self.facts = replace(self.facts, groups=self._rebalances.look(groups, self._now()))
 
-    async def read_minimum(self, client: AsyncClient) -> None:
+    async def read_minimum(self, client: AsyncClient, gaps: Gaps) -> None:
         timeout, found = self._patience.topic_settings, None
         try:
-            found = await reading.read_minimum(client, self.facts.topics, timeout)
+            found = await reading.read_minimum(client, self.facts.topics, timeout, gaps)
         finally:
             known = self.facts.min_insync_replicas if found is None else found
             self.facts = replace(
                 self.facts, min_insync_replicas=known, knows_minimum=found is not None
             )
 
-    async def read_addons(self, client: AsyncClient) -> None:
+    async def read_addons(self, client: AsyncClient, gaps: Gaps) -> None:
         timeout = self._patience.topic_settings
-        problems = await reading.find_addon_problems(client, self.facts.topics, timeout)
+        problems = await reading.find_addon_problems(client, self.facts.topics, timeout, gaps)
         self.facts = replace(self.facts, addon_problems=problems)
 
-    async def read_settings(self, client: AsyncClient) -> None:
+    async def read_settings(self, client: AsyncClient, gaps: Gaps) -> None:
         timeout = self._patience.request
-        self._on_settings(await reading.read_settings(client, self.facts.answering, timeout))
+        self._on_settings(await reading.read_settings(client, self.facts.answering, timeout, gaps))
 
     def _on_settings(self, settings: Mapping[int, Settings]) -> None:
         reserved = {**self.facts.reserved, **reading.reserved_bytes(settings)}
         self.facts = replace(self.facts, settings=settings, reserved=reserved)
 
-    async def read_writable(self, client: AsyncClient) -> None:
+    async def read_writable(self, client: AsyncClient, gaps: Gaps) -> None:
         """Find the partitions that go on without a controller; at first, all are taken to do so."""
         facts = self.facts
         if facts.undecided is None:
             writable = {(t.name, p.partition) for t in facts.topics for p in t.partitions}
         else:
-            writable = await reading.read_writable(client, facts.answering, self._patience.request)
+            timeout = self._patience.request
+            writable = await reading.read_writable(client, facts.answering, timeout, gaps)
         self.facts = replace(self.facts, writable=writable)
 
-    async def read_disks(self, client: AsyncClient) -> None:
+    async def read_disks(self, client: AsyncClient, gaps: Gaps) -> None:
         brokers, patience = sorted(self.facts.answering), self._patience
         probes = (probe_disks(client, b, patience.disk, patience.slow_disk) for b in brokers)
-        found = dict(zip(brokers, await asyncio.gather(*probes), strict=True))
+        try:
+            found = dict(zip(brokers, await asyncio.gather(*probes), strict=True))
+        except AuthorizationError as error:
+            gaps.add_error("disks", error)
+            raise
+        for broker in sorted(self.facts.answering & found.keys()):
+            gaps.add("disks", found[broker].why)
         log_dirs = [one for disks in found.values() for one in disks.log_dirs or ()]
         if new := {one.node_id for one in log_dirs} - self.facts.settings.keys():
             # A broker's settings decide when its disk is full.
-            settings = await reading.read_settings(client, new, patience.request)
+            settings = await reading.read_settings(client, new, patience.request, gaps)
             self._on_settings({**self.facts.settings, **settings})
 
         def having(state: DiskState) -> set[int]:
@@ -190,8 +222,10 @@ class Collector:
             log_dirs=log_dirs + [one for one in self.facts.log_dirs if one.node_id in unknown],
             stuck=having(DiskState.STUCK),
             slow={broker for broker, until in self._slow_until.items() if now < until},
-            unknown_disks=unknown,
         )
+
+
+Read = Callable[[Collector, AsyncClient, Gaps], Awaitable[None]]
 
 
 class Subject(Enum):
@@ -205,7 +239,7 @@ class Subject(Enum):
 
 
 class Reading(NamedTuple):
-    take: Callable[[Collector, AsyncClient], Awaitable[None]]
+    read: Read
     subject: Subject
     needs_controller: bool
 
@@ -247,14 +281,14 @@ async def collect(client: AsyncClient, timeout: float) -> ClusterFacts:
     if undecided is None:
         for one in READINGS:
             if one.needs_controller:
-                await one.take(collector, client)
+                await collector.take(one.read, client)
         if _is_something_offline(collector.facts):
-            with suppress(PegelError):  # only Pegel has a history
-                collector.on_events(await reading.read_history(client, "", -1, wait))
-    await collector.watch_replication(client)  # The other readings skip the silent brokers.
+            await collector.take(Collector.read_history, client)
+    # The other readings skip the silent brokers.
+    await collector.take(Collector.watch_replication, client)
     for one in READINGS:
         if not one.needs_controller:
-            await one.take(collector, client)
+            await collector.take(one.read, client)
     return collector.facts
 
 

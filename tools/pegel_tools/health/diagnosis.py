@@ -6,14 +6,13 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
 from pegel.admin.events import ClusterEvent
 from pegel.admin.types import (
     ConfigResourceType,
-    GroupActivity,
     GroupDescription,
     TopicDescription,
 )
@@ -36,21 +35,25 @@ from pegel_tools.health.explain import (
     explain_partition,
     without_value,
 )
-from pegel_tools.health.explain_group import Finding, explain_group
+from pegel_tools.health.explain_group import FRESH, Finding, explain_group
 from pegel_tools.health.extensions import GroupDiagnosis
 from pegel_tools.health.health import is_full, loss_problems, rack_loss_problems
 from pegel_tools.health.losses import Loss
 from pegel_tools.health.lost_members import NO_ACTIVITY
-from pegel_tools.health.problem import Health, Problem
+from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.health.problem import Health, Problem, worst_first
 from pegel_tools.health.reading import (
     fresh_cluster,
+    note_unknown_waits,
     open_transactions,
     read_history,
     read_levels,
     read_nodes,
-    read_reserved,
+    read_settings,
     read_writable,
+    reserved_bytes,
 )
+from pegel_tools.health.unchecked import Gaps
 from pegel_tools.health.verdict import HealthVerdict, judge_in_steps
 
 _OFFSETS = "__consumer_offsets"
@@ -63,10 +66,14 @@ async def explain_partitions(
     timeout: float,
     *,
     with_values: bool = True,
+    gaps: Gaps | None = None,
 ) -> list[Explanation]:
-    """Explain one partition or all. ``with_values``: the timeline shows the values of settings."""
-    admin = client.admin
-    cluster, undecided = await fresh_cluster(client, timeout)
+    """Explain one partition or all. ``with_values``: the timeline shows the values of settings.
+
+    ``gaps`` is told what could not be checked.
+    """
+    admin, gaps = client.admin, gaps or Gaps()
+    cluster, undecided = await fresh_cluster(client, timeout, gaps)
     described = await admin.describe_topic(topic, timeout=timeout)
     configs, eligible, history = await asyncio.gather(
         admin.describe_config(ConfigResourceType.TOPIC, topic, timeout=timeout),
@@ -84,20 +91,20 @@ async def explain_partitions(
     minimum = next((c.value for c in configs if c.name == "min.insync.replicas"), None)
     live = {b.node_id for b in cluster.brokers if not b.fenced}
     behind = {r for p in chosen for r in p.replicas if r in live and r not in p.isr}
-    full = await _full_disks(client, sorted(behind), timeout / 3) if behind else set()
+    full = await _full_disks(client, sorted(behind), timeout / 3, gaps) if behind else set()
     slow: dict[int, str] = {}
     damaged = reported_damage(())
     silent: set[int] = set()
     writable: set[tuple[str, int]] = set()
     if undecided is None:
-        nodes = await read_nodes(client, timeout / 3)
+        nodes = await read_nodes(client, timeout / 3, gaps)
         slow = {node.node_id: node.slow for node in nodes if node.slow}
         damaged = reported_damage(nodes)
     else:  # dead brokers stay in the metadata, so each one has to be asked
         replicas = {r for p in chosen for r in p.replicas} & live
-        _, silent = await read_levels(client, replicas, timeout / 3)
+        _, silent = await read_levels(client, replicas, timeout / 3, gaps)
         leaders = {p.leader for p in chosen} & (live - silent)
-        writable = await read_writable(client, leaders, timeout / 3)
+        writable = await read_writable(client, leaders, timeout / 3, gaps)
     return [
         explain_partition(
             topic,
@@ -121,31 +128,32 @@ async def _nothing() -> None:
     return None
 
 
-async def _full_disks(client: AsyncClient, brokers: list[int], timeout: float) -> set[int]:
+async def _full_disks(
+    client: AsyncClient, brokers: list[int], timeout: float, gaps: Gaps
+) -> set[int]:
     """Brokers with a disk so full that their replicas may not follow."""
-    try:
-        found = await client.admin.describe_log_dirs(brokers=brokers, timeout=timeout)
-    except PegelError:
+    asking = client.admin.describe_log_dirs(brokers=brokers, timeout=timeout)
+    if not (found := await gaps.read("disks", if_supported(asking, []), [])):
         return set()
-    reserved = await read_reserved(client, set(brokers), timeout)
-    nodes = await read_nodes(client, timeout)
+    reserved = reserved_bytes(await read_settings(client, brokers, timeout, gaps))
+    nodes = await read_nodes(client, timeout, gaps)
     return {d.node_id for d in found if is_full(d, reserved, nodes)}
 
 
 async def find_obstacles(
-    client: AsyncClient, found: list[Explanation], timeout: float
+    client: AsyncClient, found: list[Explanation], timeout: float, gaps: Gaps
 ) -> dict[int, Obstacle]:
     """By partition: what ``read_committed`` consumers wait for, if that can be determined."""
 
     led = [(e.topic, e.partition) for e in found if e.outlook.leader >= 0]
-    held = await open_transactions(client, led, timeout / 3)
+    held = await open_transactions(client, led, timeout / 3, gaps)
     return {tp.partition: explain_held_back(one) for tp, one in held.items()}
 
 
 async def diagnose_group(
-    client: AsyncClient, name: str, timeout: float
+    client: AsyncClient, name: str, timeout: float, gaps: Gaps
 ) -> tuple[GroupDescription, list[Finding]]:
-    """What holds a group of any kind up.
+    """What holds a group of any kind up. ``gaps`` is told what could not be checked.
 
     Raises:
         GroupNotFoundError, PegelError: the message says why it cannot be found out.
@@ -168,12 +176,17 @@ async def diagnose_group(
     except PegelError as error:
         raise await _why_unavailable(client, name, error, timeout / 3, own) from None
     behind = [(lag.topic, lag.partition) for lag in lags if lag.records]
+    topics = sorted({topic for topic, _ in behind})
+    asking = if_supported(admin.group_activity(name, topics, timeout=timeout / 3), NO_ACTIVITY)
     activity, held = await asyncio.gather(
-        _activity(client, name, {topic for topic, _ in behind}, timeout / 3),
-        open_transactions(client, behind, timeout / 3),
+        gaps.read("members", asking, NO_ACTIVITY),
+        open_transactions(client, behind, timeout / 3, gaps),
     )
-    explain = explain_group if own is None else own.explain
-    return group, explain(group, lags, activity, held)
+    note_unknown_waits(name, lags, FRESH, gaps)
+    found = (explain_group if own is None else own.explain)(group, lags, activity, held)
+    if gaps.found:
+        found = [one.with_reservation() for one in found]
+    return group, found
 
 
 async def _why_unavailable(
@@ -197,15 +210,6 @@ async def _why_unavailable(
         if diagnosis and (why := await diagnosis.why_unavailable(client, group, timeout)):
             return PegelError(why)
     return error
-
-
-async def _activity(
-    client: AsyncClient, group: str, topics: Collection[str], timeout: float
-) -> GroupActivity:
-    try:
-        return await client.admin.group_activity(group, sorted(topics), timeout=timeout)
-    except PegelError:  # only Pegel's brokers tell
-        return NO_ACTIVITY
 
 
 async def _history_if_kept(
@@ -247,6 +251,11 @@ class Examination:
     losses: list[Loss] | None = None
     verdict: HealthVerdict | None = None
     rack_losses: Sequence[Loss] = ()
+
+    @property
+    def unchecked(self) -> list[Mapping[str, object]]:
+        """What could not be checked, as JSON."""
+        return [problem.about for problem in self.problems if problem.kind == "unchecked"]
 
     @property
     def can_lose(self) -> list[int] | None:
@@ -294,6 +303,6 @@ def _examined(
     verdict: HealthVerdict, losses: list[Loss] | None = None, rack_losses: Sequence[Loss] = ()
 ) -> Examination:
     problems = list(verdict.problems)
-    if verdict.health is Health.HEALTHY:
+    if verdict.health in {Health.HEALTHY, Health.UNKNOWN}:
         problems = [*(loss_problems(losses or ()) or rack_loss_problems(rack_losses)), *problems]
-    return Examination(problems, losses, verdict, rack_losses)
+    return Examination(worst_first(problems), losses, verdict, rack_losses)

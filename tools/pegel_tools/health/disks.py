@@ -27,10 +27,11 @@ class DiskState(Enum):
 
 
 class Disks(NamedTuple):
-    """``log_dirs`` is None if the broker has not described them."""
+    """``log_dirs`` is None if the broker has not described them. ``why`` explains UNKNOWN."""
 
     state: DiskState
     log_dirs: list[LogDir] | None = None
+    why: str = ""
 
 
 async def probe_disks(client: AsyncClient, broker: int, timeout: float, slow: float) -> Disks:
@@ -50,10 +51,12 @@ async def probe_disks(client: AsyncClient, broker: int, timeout: float, slow: fl
         second, took = await _ask_disks(client, broker, wait)
     except AuthorizationError:
         raise
-    except PegelError:
-        return Disks(DiskState.UNKNOWN)
+    except PegelError as error:
+        return Disks(DiskState.UNKNOWN, why=str(error))
     if first is None and second is None:
-        return Disks(DiskState.STUCK if excused < wait else DiskState.UNKNOWN)
+        if excused < wait:
+            return Disks(DiskState.STUCK)
+        return Disks(DiskState.UNKNOWN, why=f"broker {broker} did not respond in time")
     return Disks(
         DiskState.WORKING if took < max(slow, excused) else DiskState.SLOW, second or first
     )

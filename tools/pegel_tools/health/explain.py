@@ -73,6 +73,7 @@ LAST_REPLICA_DAMAGED = (
     "stop the broker and restore that file from a backup, or accept the loss "
     "(docs/runbook.md, PegelLogCorruption)"
 )
+ENGINE_MAY_COMMIT = "but an engine such as Flink may still commit it, and would lose its records"
 # Causes with the same keyword for a broker and for the resulting partition changes.
 _OF_A_BROKER = {
     Reason.KILLED,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
@@ -15,9 +16,10 @@ from pegel.admin.types import (
 )
 from pegel.runtime.plurals import counted, span
 from pegel.types import TopicPartition
-from pegel_tools.health.explain import explain_held_back
+from pegel_tools.health.explain import ENGINE_MAY_COMMIT, explain_held_back
 from pegel_tools.health.lost_members import NO_ACTIVITY, Members
 
+NOTHING_HOLDS = "nothing holds the group up"
 _SPELT = 5  # partitions that are listed in a sentence
 # How long unread records are normal: readers fetch and process in batches.
 FRESH = 5.0
@@ -37,6 +39,12 @@ class Finding:
 
     text: str
     is_problem: bool
+
+    def with_reservation(self) -> Finding:
+        """Return the finding as it stands if something could not be checked."""
+        if not self.text.startswith(NOTHING_HOLDS):
+            return self
+        return Finding(f"as far as could be checked, {self.text}", self.is_problem)
 
 
 def explain_group(
@@ -61,8 +69,27 @@ def explain_group(
     behind = sum(lag.records or 0 for lag in lags)
     if not found:
         how = f"{counted(behind, 'record')} behind" if behind else "it has read everything"
-        found = [Finding(f"nothing holds the group up; {how}", is_problem=False)]
-    return found
+        found = [Finding(f"{NOTHING_HOLDS}; {how}", is_problem=False)]
+    return found + [Finding(text, is_problem=False) for text in _of_dropped_topics(group, lags)]
+
+
+def _of_dropped_topics(group: GroupDescription, lags: Sequence[PartitionLag]) -> Iterable[str]:
+    """Offsets in a topic that the group has given up on purpose keep its alerts firing."""
+    if group.state in _REBALANCING:  # its members have no partitions now
+        return
+    read = {tp.topic for m in group.members for tp in (*m.partitions, *(m.target or ()))}
+    # A group without members may be stopped, or choose its partitions itself.
+    behind = {
+        lag.topic
+        for lag in lags
+        if lag.committed is not None and (lag.lost or (lag.records and group.members))
+    }
+    for topic in sorted(behind - read)[:_SPELT]:
+        yield (
+            f"if the group no longer needs {topic}, `pegel groups delete-offsets "
+            f"{shlex.quote(group.group)} --topic {topic} --execute` deletes its offsets there, "
+            "and ends the alerts about them"
+        )
 
 
 def _of_members(group: GroupDescription, members: Members, *, has_unread: bool) -> Iterable[str]:
@@ -133,7 +160,7 @@ def _of_partitions(
         yield f"no member reads {listed(unowned)}, though there are unread records; {what}"
     late: dict[tuple[str, _Why], list[_Late]] = {}
     for tp, lag in unread.items():
-        if tp in owner and owner[tp] in members.alive and (lag.seconds or 0.0) > FRESH:
+        if tp in owner and owner[tp] in members.alive and wait_of(lag) > FRESH:
             one = _late(lag, owner[tp], members, unchanged, held_back.get(tp))
             late.setdefault((owner[tp].member_id, one.why), []).append(one)
     for found in late.values():
@@ -141,11 +168,22 @@ def _of_partitions(
         last = min(found, key=lambda one: (one.lag.committed is None, one.since or 0.0))
         partitions = [TopicPartition(one.lag.topic, one.lag.partition) for one in found]
         records = sum(one.lag.records or 0 for one in found)
-        oldest = max(one.lag.seconds or 0.0 for one in found)
+        oldest = describe_wait(max((one.lag for one in found), key=wait_of))
         yield (
             f"{members.name(last.member)} is {counted(records, 'record')} behind in "
-            f"{listed(partitions)}, the oldest {span(oldest)} old: {_describe(last)}"
+            f"{listed(partitions)}, {oldest}: {_describe(last)}"
         )
+
+
+def wait_of(lag: PartitionLag) -> float:
+    """For how many seconds the oldest unread record has waited; its age if brokers do not tell."""
+    return (lag.seconds or 0.0) if lag.waited is None else lag.waited
+
+
+def describe_wait(lag: PartitionLag) -> str:
+    if lag.waited is None:
+        return f"the oldest {span(wait_of(lag))} old"
+    return f"the oldest waiting for {span(lag.waited)}"
 
 
 class _Why(Enum):
@@ -202,7 +240,7 @@ def _describe(late: _Late) -> str:
     lag, since = late.lag, span(round(late.since or 0.0))
     if late.why is _Why.IN_TRANSACTION and late.held is not None:
         obstacle = explain_held_back(late.held)
-        return f"{obstacle.text}. `{obstacle.command}` ends it now"
+        return f"{obstacle.text}. `{obstacle.command}` ends it now, {ENGINE_MAY_COMMIT}"
     if late.why is _Why.NEW:
         return f"it joined {since} ago, and has committed nothing yet; ask again in a few seconds"
     if late.why is _Why.STILL:
@@ -221,7 +259,8 @@ def _describe(late: _Late) -> str:
         if (count := len(late.member.partitions)) > 1:
             what = f"start another one, which gets some of its {count} partitions"
         return f"it last made progress {since} ago, but is slow; {what}"
-    return "it is slow, stuck, does not commit, or was killed a moment ago; look at what it does"
+    guess = "it is slow, stuck, does not commit, or was killed a moment ago; look at what it does"
+    return guess if lag.waited is not None else f"unless this is a backfill, {guess}"
 
 
 def show_record(tp: TopicPartition, offset: int) -> str:

@@ -16,9 +16,12 @@ from pegel.client import AsyncClient
 from pegel.types import TopicPartition
 from pegel_tools.health.explain_group import Finding
 from pegel_tools.health.problem import Problem
+from pegel_tools.health.unchecked import Gaps
 
-# Finds problems of these topics, within a timeout. It raises nothing.
-TopicCheck = Callable[[AsyncClient, Sequence[TopicDescription], float], Awaitable[list[Problem]]]
+# Finds problems of these topics, within a timeout. It raises nothing, but notes its gaps.
+TopicCheck = Callable[
+    [AsyncClient, Sequence[TopicDescription], float, Gaps], Awaitable[list[Problem]]
+]
 
 
 class GroupDiagnosis(Protocol):

@@ -34,7 +34,7 @@ from pegel_tools.health.losses import (
     silent_voters,
     voters_without_vote,
 )
-from pegel_tools.health.problem import Health, Problem, worst
+from pegel_tools.health.problem import Health, Problem, worst, worst_first
 from pegel_tools.health.writes import Brokers, partition_problems
 
 # Partitions listed by name in one line; the others are counted.
@@ -105,7 +105,7 @@ def find_problems(
         command = "pegel cluster events --last 1000"
         problems.append(Problem(Health.DEGRADED, text, command, "more damage", {"n": more}))
     problems += partition_problems(topics, min_insync_replicas, brokers)
-    return sorted(problems, key=lambda problem: -problem.health)
+    return worst_first(problems)
 
 
 def _broker_problems(
@@ -175,7 +175,7 @@ REBALANCE_SECONDS = 5.0
 
 @dataclass(frozen=True, slots=True)
 class GroupState:
-    """A consumer group: how many members it has, and its lag in each partition, with ages.
+    """A consumer group: how many members it has, and its lag in each partition, with times.
 
     ``rebalancing``: for how many seconds it has been waiting for members to rejoin, if known.
     """
@@ -212,10 +212,10 @@ def group_problems(groups: Iterable[GroupState]) -> list[Problem]:
             problem = Problem(Health.HEALTHY, text, command, "group rebalancing", about)
             found.append((float("inf"), problem))
             continue
-        late = [lag for lag in state.lags if (lag.seconds or 0.0) >= UNREAD_SECONDS]
+        late = [lag for lag in state.lags if (lag.waited or 0.0) >= UNREAD_SECONDS]
         if not late:
             continue
-        oldest = max(lag.seconds or 0.0 for lag in late)
+        oldest = max(lag.waited or 0.0 for lag in late)
         topics = sorted({lag.topic for lag in late})
         why = (
             "no consumer is running"
@@ -224,7 +224,7 @@ def group_problems(groups: Iterable[GroupState]) -> list[Problem]:
         )
         text = (
             f"group {state.group} does not keep up with {_first(topics)}: its oldest unread record "
-            f"is {oldest / 60:,.0f} min old ({why})"
+            f"has waited for {oldest / 60:,.0f} min ({why})"
         )
         about = {
             "group": state.group,

@@ -10,26 +10,41 @@ from collections.abc import Collection, Sequence
 
 from pegel.admin.admin import Admin
 from pegel.admin.listings import GROUPS_TOPIC, TRANSACTIONS_TOPIC
-from pegel.admin.types import GroupListing, TransactionListing
+from pegel.admin.types import GroupListing, TopicDescription, TransactionListing
 
 
 async def listed_groups(
-    admin: Admin, timeout: float | None = None, states: Sequence[str] = ()
+    admin: Admin,
+    timeout: float | None = None,
+    states: Sequence[str] = (),
+    topics: Sequence[TopicDescription] | None = None,
 ) -> tuple[list[GroupListing], str]:
-    groups, offline = await admin._list_groups(states, timeout=timeout)
-    return groups, await _why_incomplete(admin, GROUPS_TOPIC, offline, timeout)
+    """``topics`` saves a request, if the caller has just listed them with the internal ones."""
+    groups = await admin.list_groups(states=states, timeout=timeout)
+    return groups, await _why_incomplete(admin, GROUPS_TOPIC, groups.offline, timeout, topics)
 
 
 async def listed_transactions(
     admin: Admin, timeout: float | None = None, states: Sequence[str] = ()
 ) -> tuple[list[TransactionListing], str]:
-    transactions, offline = await admin._list_transactions(states, (), timeout=timeout)
-    return transactions, await _why_incomplete(admin, TRANSACTIONS_TOPIC, offline, timeout)
+    found = await admin.list_transactions(states=states, timeout=timeout)
+    return found, await _why_incomplete(admin, TRANSACTIONS_TOPIC, found.offline, timeout)
+
+
+def leaderless(topics: Sequence[TopicDescription], name: str) -> list[int]:
+    return [p.partition for t in topics if t.name == name for p in t.partitions if p.leader < 0]
 
 
 async def _why_incomplete(
-    admin: Admin, topic: str, offline: Collection[int], timeout: float | None
+    admin: Admin,
+    name: str,
+    offline: Collection[int],
+    timeout: float | None,
+    topics: Sequence[TopicDescription] | None = None,
 ) -> str:
     # Apache Kafka and brokers before 0.5.0 name no offline partitions, but the metadata does.
-    offline = offline or await admin._without_leader(topic, timeout=timeout)
-    return f"{topic}-{min(offline)} is offline" if offline else ""
+    if not offline:
+        if topics is None:  # A request that named a hidden topic would count as a denied one.
+            topics = await admin.list_topics(internal=True, timeout=timeout)
+        offline = leaderless(topics, name)
+    return f"{name}-{min(offline)} is offline" if offline else ""

@@ -10,8 +10,9 @@ from pegel.admin.types import NodeDescription
 from pegel.runtime.plurals import counted, span
 from pegel_tools.health.problem import Health, Problem
 
+_DAY_MS = 86_400_000
 # The default retention. A clock that is wrongly this far ahead is about to delete everything.
-_AHEAD_FROM_MS = 7 * 86_400_000
+_AHEAD_FROM_MS = 7 * _DAY_MS
 # The default of message.timestamp.after.max.ms.
 _REFUSES_FROM_MS = 3_600_000
 
@@ -65,16 +66,26 @@ def held_expiry_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
     After a sleep or a long downtime, the later time is right, so the doubt alone is only a note.
     This host's clock can show that the jump was wrong.
     """
-    is_ahead = any(node.ahead_of_client_ms > _AHEAD_FROM_MS for node in nodes)
-    health = Health.DEGRADED if is_ahead else Health.HEALTHY
+    ahead_ms = max((node.ahead_of_client_ms for node in nodes), default=0)
+    health, cause = (
+        Health.HEALTHY,
+        (
+            "the clocks have jumped ahead, as after a sleep or a long downtime, or no majority of "
+            "them agrees"
+        ),
+    )
+    if ahead_ms > _AHEAD_FROM_MS:
+        health, cause = (
+            Health.DEGRADED,
+            (
+                f"the cluster's time is {ahead_ms // _DAY_MS:,} days ahead of this host's, which "
+                "no downtime explains"
+            ),
+        )
     found = []
     for node in nodes:
         if seconds := node.expiry_held_back_ms / 1000:
-            text = (
-                f"broker {node.node_id} holds deletions by age back by {span(seconds)}: the "
-                "clocks have jumped ahead, as after a sleep or a long downtime, or no majority of "
-                "them agrees"
-            )
+            text = f"broker {node.node_id} holds deletions by age back by {span(seconds)}: {cause}"
             command = (
                 "check the clocks (timedatectl): if most of them show the later time, data expires "
                 "by that time after clock.doubt.ms, an hour by default"

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import IntEnum
 
@@ -13,13 +13,17 @@ class Health(IntEnum):
     HEALTHY = 0
     DEGRADED = 1
     UNAVAILABLE = 2
+    UNKNOWN = 3  # nothing is known to be wrong, but something could not be checked
+
+
+_WORST_FIRST = (Health.UNAVAILABLE, Health.DEGRADED, Health.UNKNOWN, Health.HEALTHY)
 
 
 @dataclass(frozen=True, slots=True)
 class Problem:
     """One thing that is wrong with a cluster.
 
-    ``text`` says what is wrong and what is affected, ``command`` what to run next.
+    ``text`` says what is wrong and what is affected, ``command`` what to run next, if anything.
 
     ``kind`` and ``about`` contain the same as ``text``, for translations.
     """
@@ -33,7 +37,11 @@ class Problem:
 
 def worst(problems: Sequence[Problem]) -> Health:
     """The overall health: that of the worst problem."""
-    return max((p.health for p in problems), default=Health.HEALTHY)
+    return min((p.health for p in problems), key=_WORST_FIRST.index, default=Health.HEALTHY)
+
+
+def worst_first(problems: Iterable[Problem]) -> list[Problem]:
+    return sorted(problems, key=lambda problem: _WORST_FIRST.index(problem.health))
 
 
 def document(problem: Problem) -> dict[str, object]:

@@ -1,10 +1,9 @@
-"""The requests behind health checks and explanations. Most return nothing if they fail."""
+"""The requests behind health checks and explanations. Most note a failure in ``gaps``."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from contextlib import suppress
 
 from pegel.admin.events import ClusterEvent
 from pegel.admin.levels import PartitionLevel
@@ -14,6 +13,7 @@ from pegel.admin.types import (
     GroupDescription,
     HeldBack,
     NodeDescription,
+    PartitionLag,
     QuorumDescription,
     Reassignment,
     TopicDescription,
@@ -25,6 +25,7 @@ from pegel.errors import (
     NoControllerError,
     PegelError,
     RequestTimeoutError,
+    TopicNotFoundError,
     UnsupportedFeatureError,
 )
 from pegel.types import TopicPartition
@@ -33,10 +34,12 @@ from pegel_tools.health.config_mismatch import Settings
 from pegel_tools.health.explain import (
     failed_replicas,
 )
-from pegel_tools.health.health import GroupState
+from pegel_tools.health.health import UNREAD_SECONDS, GroupState
+from pegel_tools.health.listings import listed_groups
 from pegel_tools.health.local_nodes import local_nodes
-from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.health.optional_apis import if_supported, is_unsupported
 from pegel_tools.health.problem import Health, Problem
+from pegel_tools.health.unchecked import Cause, Gaps
 from pegel_tools.health.view import newest_levels
 
 # Groups whose lag is checked; each takes a few requests.
@@ -76,7 +79,9 @@ async def read_damage(
         return {}
 
 
-async def nobody_decides(client: AsyncClient, timeout: float) -> Problem | None:
+async def nobody_decides(
+    client: AsyncClient, timeout: float, gaps: Gaps | None = None
+) -> Problem | None:
     """A problem if there is no active controller."""
     reason, command = "", "start the controllers that are down"
     try:
@@ -91,7 +96,9 @@ async def nobody_decides(client: AsyncClient, timeout: float) -> Problem | None:
                 "read the controllers' logs, and check the network between them. Only if most of "
                 "them have lost their disks: pegel cluster quorum recover --help"
             )
-    except PegelError:  # for example, an older release: the history also tells
+    except PegelError as first:  # for example, an older release: the history also tells
+        if gaps is not None and not is_unsupported(first):
+            gaps.add_error("quorum", first)
         try:
             await client.admin.events(limit=1, timeout=timeout)
             return None
@@ -104,7 +111,7 @@ async def nobody_decides(client: AsyncClient, timeout: float) -> Problem | None:
 
 
 async def fresh_cluster(
-    client: AsyncClient, timeout: float
+    client: AsyncClient, timeout: float, gaps: Gaps | None = None
 ) -> tuple[ClusterDescription, Problem | None]:
     """The cluster, and the problem that there is no active controller, if so.
 
@@ -115,7 +122,7 @@ async def fresh_cluster(
         PegelError: the cluster does not respond.
     """
     cluster = await client.admin.describe_cluster(timeout=timeout)
-    undecided = await nobody_decides(client, timeout / 3)
+    undecided = await nobody_decides(client, timeout / 3, gaps)
     if undecided is None:  # the first answer may have come from a broker that is cut off
         cluster = await client.admin.describe_cluster(timeout=timeout)
     return cluster, undecided
@@ -132,34 +139,35 @@ async def _starts(client: AsyncClient, nodes: Iterable[int], timeout: float) -> 
 
 
 async def open_transactions(
-    client: AsyncClient, partitions: Sequence[tuple[str, int]], timeout: float
+    client: AsyncClient, partitions: Sequence[tuple[str, int]], timeout: float, gaps: Gaps
 ) -> Mapping[TopicPartition, HeldBack]:
-    try:
-        return await client.admin.held_back(partitions, timeout=timeout) if partitions else {}
-    except PegelError:  # too old, or unhealthy: that is reported
-        return {}
+    async def ask() -> Mapping[TopicPartition, HeldBack]:
+        admin = client.admin
+        try:
+            return await admin.held_back(partitions, timeout=timeout)
+        except TopicNotFoundError:  # a topic has been deleted since it was listed
+            names = {t.name for t in await admin.list_topics(internal=True, timeout=timeout)}
+            return await admin.held_back([p for p in partitions if p[0] in names], timeout=timeout)
+
+    held = await gaps.read("transactions", ask(), {}) if partitions else {}
+    gaps.add_unjudged(held.values())
+    return held
 
 
-async def read_controllers(
-    client: AsyncClient, timeout: float
-) -> tuple[QuorumDescription | None, list[NodeDescription]]:
-    """The quorum, and the nodes' reports about each other, as far as this cluster has them."""
-    quorum: QuorumDescription | None = None
-    with suppress(PegelError):  # older systems have no quorum
-        quorum = await client.admin.describe_quorum(timeout=timeout)
-    return quorum, await read_nodes(client, timeout)
+async def read_quorum(client: AsyncClient, timeout: float, gaps: Gaps) -> QuorumDescription | None:
+    """Older systems have no quorum."""
+    asking = if_supported(client.admin.describe_quorum(timeout=timeout), None)
+    return await gaps.read("quorum", asking, None)
 
 
-async def read_nodes(client: AsyncClient, timeout: float) -> list[NodeDescription]:
-    """The nodes' reports about each other; empty if this cluster has none."""
-    try:
-        return await client.admin.describe_nodes(timeout=timeout)
-    except PegelError:  # only Pegel's brokers report this
-        return []
+async def read_nodes(client: AsyncClient, timeout: float, gaps: Gaps) -> list[NodeDescription]:
+    """The nodes' reports about each other; only Pegel's brokers have them."""
+    asking = if_supported(client.admin.describe_nodes(timeout=timeout), [])
+    return await gaps.read("nodes", asking, [])
 
 
 async def read_minimum(
-    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float
+    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float, gaps: Gaps
 ) -> dict[str, int] | None:
     """min.insync.replicas by topic; None if that cannot be found out.
 
@@ -170,80 +178,90 @@ async def read_minimum(
         found = await client.admin.topic_settings(
             "min.insync.replicas", [topic.name for topic in topics], timeout=timeout
         )
-    except AuthorizationError:
-        if any(len(p.isr) < len(p.replicas) for topic in topics for p in topic.partitions):
+    except PegelError as error:
+        gaps.add_error("topic settings", error)
+        matters = any(len(p.isr) < len(p.replicas) for topic in topics for p in topic.partitions)
+        if isinstance(error, AuthorizationError) and matters:
             raise
-        return None
-    except PegelError:
         return None
     return {name: int(value) for name, value in found.items()}
 
 
 async def find_addon_problems(
-    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float
+    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float, gaps: Gaps
 ) -> list[Problem]:
-    return [problem for check in TOPIC_CHECKS for problem in await check(client, topics, timeout)]
+    return [one for check in TOPIC_CHECKS for one in await check(client, topics, timeout, gaps)]
 
 
 async def held_back(
-    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float
+    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float, gaps: Gaps
 ) -> list[HeldBack]:
     led = [(t.name, p.partition) for t in topics for p in t.partitions if p.leader >= 0]
-    return list((await open_transactions(client, led, timeout)).values())
+    return list((await open_transactions(client, led, timeout, gaps)).values())
 
 
-async def read_groups(client: AsyncClient, timeout: float) -> list[GroupState]:
+async def read_groups(
+    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float, gaps: Gaps
+) -> list[GroupState]:
     """Up to ``GROUPS_MAX`` consumer and share groups that this user may see, running ones first."""
     admin = client.admin
 
-    async def lag(group: GroupDescription) -> GroupState | None:
-        try:
-            lags = await admin.group_lag(group.group, seconds=True, timeout=timeout)
-        except PegelError:
-            return None
-        return GroupState(group.group, len(group.members), lags, group.state)
-
-    try:
-        listed = await admin.list_groups(timeout=timeout)
+    async def describe() -> dict[str, GroupDescription]:
+        listed, why_incomplete = await listed_groups(admin, timeout, topics=topics)
+        gaps.add("groups", why_incomplete)
         listed.sort(key=lambda group: group.state == "Empty")
         names = [g.group for g in listed if g.protocol_type in {"consumer", "share", ""}]
-        described = await admin.describe_groups(names[:GROUPS_MAX], timeout=timeout)
-    except PegelError:
-        return []
-    return [state for state in await asyncio.gather(*map(lag, described.values())) if state]
+        if len(names) > GROUPS_MAX:
+            gaps.add("groups", f"only {GROUPS_MAX} of {len(names):,} are looked at", Cause.LIMIT)
+        return await admin.describe_groups(names[:GROUPS_MAX], timeout=timeout)
+
+    async def state(group: GroupDescription) -> GroupState:
+        asking = admin.group_lag(group.group, seconds=True, timeout=timeout)
+        lags = await gaps.read("groups", asking, [])
+        note_unknown_waits(group.group, lags, UNREAD_SECONDS, gaps)
+        return GroupState(group.group, len(group.members), lags, group.state)
+
+    return await asyncio.gather(*map(state, (await gaps.read("groups", describe(), {})).values()))
 
 
-async def moves_if_supported(client: AsyncClient, timeout: float) -> list[Reassignment]:
-    """Only controllers know these; if none responds, that is reported as a separate problem."""
+def note_unknown_waits(group: str, lags: Iterable[PartitionLag], long: float, gaps: Gaps) -> None:
+    """Note the unread records that may have waited for ``long`` seconds."""
+    for lag in lags:
+        if lag.error is not None and lag.records:
+            gaps.add_error("groups", lag.error)
+        elif lag.waited is None and (lag.seconds or 0.0) >= long:
+            why = (
+                f"group {group} has unread records with old timestamps in {lag.topic}, and these "
+                "brokers do not tell for how long they have waited"
+            )
+            gaps.add("groups", why, Cause.LIMIT)
+
+
+async def read_moves(client: AsyncClient, timeout: float, gaps: Gaps) -> list[Reassignment]:
+    """Raises AuthorizationError: without the moves, their new replicas would count as missing."""
     try:
         return await if_supported(client.admin.list_reassignments(timeout=timeout), [])
-    except AuthorizationError:
-        raise
-    except PegelError:
+    except PegelError as error:
+        gaps.add_error("reassignments", error)
+        if isinstance(error, AuthorizationError):
+            raise
         return []
 
 
 async def read_settings(
-    client: AsyncClient, brokers: Collection[int], timeout: float
+    client: AsyncClient, brokers: Collection[int], timeout: float, gaps: Gaps
 ) -> dict[int, Settings]:
     """The settings of those brokers that respond, and let this user see them."""
 
     async def read(broker: int) -> tuple[int, Settings]:
-        try:
-            entries = await client.admin.describe_config(
-                ConfigResourceType.BROKER, str(broker), timeout=timeout
-            )
-        except PegelError:
-            return broker, {}
+        asking = client.admin.describe_config(
+            ConfigResourceType.BROKER, str(broker), timeout=timeout
+        )
+        entries = await gaps.read("broker settings", asking, [])
         return broker, {entry.name: entry.value for entry in entries}
 
     found = await asyncio.gather(*map(read, sorted(brokers)))
     return {broker: settings for broker, settings in found if settings}
-
-
-async def read_reserved(client: AsyncClient, brokers: set[int], timeout: float) -> dict[int, int]:
-    """log.dir.reserved.bytes of the brokers that respond and have it; only Pegel's do."""
-    return reserved_bytes(await read_settings(client, brokers, timeout))
 
 
 def reserved_bytes(settings: Mapping[int, Settings]) -> dict[int, int]:
@@ -252,7 +270,7 @@ def reserved_bytes(settings: Mapping[int, Settings]) -> dict[int, int]:
 
 
 async def read_levels(
-    client: AsyncClient, brokers: Collection[int], timeout: float
+    client: AsyncClient, brokers: Collection[int], timeout: float, gaps: Gaps
 ) -> tuple[dict[TopicPartition, PartitionLevel], set[int]]:
     """The partitions that these brokers lead, and the brokers that do not respond."""
     levels: list[PartitionLevel] = []
@@ -260,25 +278,23 @@ async def read_levels(
 
     async def read(broker: int) -> None:
         try:
-            levels.extend(await client.admin.levels(broker, timeout=timeout))
+            levels.extend(await if_supported(client.admin.levels(broker, timeout=timeout), []))
         except (ConnectionFailedError, RequestTimeoutError):
             silent.add(broker)
-        except PegelError:  # not Pegel, or access denied
-            pass
+        except PegelError as error:
+            gaps.add_error("replication", error)
 
     await asyncio.gather(*map(read, sorted(brokers)))
     return newest_levels(levels), silent
 
 
 async def read_writable(
-    client: AsyncClient, brokers: Collection[int], timeout: float
+    client: AsyncClient, brokers: Collection[int], timeout: float, gaps: Gaps
 ) -> set[tuple[str, int]]:
     """The partitions for which these brokers say that they accept writes."""
 
     async def read(broker: int) -> Collection[tuple[str, int]]:
-        try:
-            return await client.admin.writable_partitions(broker, timeout=timeout)
-        except PegelError:
-            return ()
+        asking = if_supported(client.admin.writable_partitions(broker, timeout=timeout), set())
+        return await gaps.read("writes", asking, set())
 
     return {key for found in await asyncio.gather(*map(read, sorted(brokers))) for key in found}

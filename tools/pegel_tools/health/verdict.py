@@ -44,9 +44,13 @@ from pegel_tools.health.node_findings import (
     second_process_problems,
     set_aside_problems,
 )
-from pegel_tools.health.problem import Health, Problem, document, worst
+from pegel_tools.health.problem import Health, Problem, document, worst, worst_first
 from pegel_tools.health.racks import shared_rack_problems
+from pegel_tools.health.unchecked import Cause, Unchecked
 from pegel_tools.health.writes import Brokers, Writes, count, name_brokers
+
+# What the loss of a node would stop does not depend on these.
+_NOT_ABOUT_LOSSES = {"groups", "history", "restores", "transactions"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +65,6 @@ class ClusterFacts:
         silent: live brokers that do not respond.
         stuck: brokers that respond, but whose disks do not.
         slow: brokers whose disks respond late.
-        unknown_disks: brokers that have not described their disks, for an unknown reason.
         waiting: by partition, the replica that has not confirmed its newest records for a while.
         stalled: leaders, and followers that have stopped copying from them.
         damage: by partition and broker, the problem with each damaged replica.
@@ -69,7 +72,8 @@ class ClusterFacts:
         settings: the settings of the brokers that have told them.
         addon_problems: what the checks of add-ons have found.
         fenced_for: by fenced broker, the controller's keyword for the reason.
-        groups: consumer groups with the ages of unread records.
+        groups: consumer groups with their lag.
+        unchecked: what could not be looked at, so that the other facts may lack it.
         others: problems found in other ways.
         here: knows the commands for the nodes of this directory.
     """
@@ -97,7 +101,7 @@ class ClusterFacts:
     settings: Mapping[int, Settings] = field(default_factory=dict)
     addon_problems: Sequence[Problem] = ()
     writable: Collection[tuple[str, int]] = ()
-    unknown_disks: Collection[int] = ()
+    unchecked: Sequence[Unchecked] = ()
     knows_minimum: bool = True
 
     @property
@@ -108,7 +112,8 @@ class ClusterFacts:
     @property
     def can_foresee(self) -> bool:
         """Whether enough is known to promise that a node may fail."""
-        return self.undecided is None and self.knows_minimum and not self.unknown_disks
+        failed = {one.what for one in self.unchecked if one.cause is Cause.FAILED}
+        return self.undecided is None and self.knows_minimum and failed <= _NOT_ABOUT_LOSSES
 
     @property
     def full_dirs(self) -> list[LogDir]:
@@ -201,25 +206,16 @@ def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
         found += late_clock_problems(facts.nodes)
         found += [*shared_rack_problems(cluster, topics), *settings_problems(facts.settings)]
-        found += [*_unknown_disk_problems(facts), *facts.addon_problems]
+        found += facts.addon_problems
         # Without a controller, a coordinator may be missing: no reason to abort a transaction.
         found += [*hanging_problems(facts.held), *group_problems(facts.groups)]
+        found += [one.problem() for one in facts.unchecked]
     found += facts.others
     headline = _headline_without_controller(brokers) if has_stopped else _headline(writes)
     if undecided is not None and headline.health is Health.HEALTHY:
         text = "all partitions can be written, but no controller leads"
         headline = _say(Health.DEGRADED, text, "without controller", headline.about)
-    return HealthVerdict(
-        headline, writes, tuple(sorted(found, key=lambda problem: -problem.health))
-    )
-
-
-def _unknown_disk_problems(facts: ClusterFacts) -> list[Problem]:
-    if not (brokers := sorted(facts.answering.intersection(facts.unknown_disks))):
-        return []
-    text = f"the state of the disks is unknown: {name_brokers(brokers)} did not respond in time"
-    command = "pegel cluster events --last 20"
-    return [Problem(Health.DEGRADED, text, command, "some silent", {"brokers": brokers})]
+    return HealthVerdict(headline, writes, tuple(worst_first(found)))
 
 
 def _brokers(facts: ClusterFacts, topics: Sequence[TopicDescription]) -> Brokers:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from uuid import UUID
 
 from pegel.monitoring.lag import Unread, deleted_unread
+from pegel_broker.coordinator.group.waits import Wait
 
 # For how long a loss is reported after the group has moved past it.
 REPORTED_SECONDS = 3600.0
@@ -24,6 +25,7 @@ class Losses:
         start: the log start offset.
         counted_to: every record before this offset was read, or has been counted as lost.
         unread_since: when the group's next record was written, even if it was deleted since.
+        wait: for how long that record has waited.
     """
 
     committed: int
@@ -32,6 +34,7 @@ class Losses:
     unread_since: float | None = None
     records: int = 0
     reported_until: float = 0.0
+    wait: Wait | None = None
 
     def note(self, committed: int, start: int, unread: Unread, now: float, kept_for: float) -> None:
         """``kept_for`` is the age in seconds at which retention may delete a record."""

@@ -317,15 +317,18 @@ group_lag = BROKER.gauge(
 )
 group_lag_seconds = BROKER.gauge(
     "group_lag_seconds",
-    "Age of the oldest unread record, if known; 0 only if there are none. For share groups, an "
+    "Age of the oldest unread record, if known; 0 only if there are none. Records that arrived "
+    "before this coordinator watched go by their timestamps. For share groups, an "
     "estimate, as if they completed records in order.",
     "group",
     "topic",
 )
 group_waiting_seconds = BROKER.gauge(
     "group_waiting_seconds",
-    "The lag in seconds that alerts use. Topics in which the group has no offsets are left "
-    "out. In a partition without a commit, only records that arrived while this coordinator "
+    "For how long the oldest unread record has waited, by the broker's clock; alerts use this. "
+    "Absent for topics in which the group has no offsets, and while it reads records that "
+    "arrived before this coordinator watched. "
+    "In a partition without a commit, only records that arrived while this coordinator "
     "watched count. It goes on rising when retention deletes the oldest unread record.",
     "group",
     "topic",

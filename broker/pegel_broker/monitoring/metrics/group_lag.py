@@ -30,6 +30,7 @@ from pegel.runtime import World
 from pegel.types import TopicPartition
 from pegel_broker.coordinator.group.lost_records import LostRecords
 from pegel_broker.coordinator.group.registry import Group
+from pegel_broker.coordinator.group.waits import Wait
 from pegel_broker.coordinator.inter_broker_client import CONNECT_TIMEOUT
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.log.errors import LogError
@@ -144,7 +145,8 @@ class GroupLag:
     ) -> None:
         self.lags: dict[Key, Lag] = {}  # replaced as a whole, so readers can keep it
         self.progress: dict[Key, OffsetProgress] = {}  # likewise, and for the same keys
-        # Likewise, but without records that a group may have passed without a commit.
+        # Likewise, but with waits instead of ages, and without records that a group may have
+        # passed without a commit.
         self.waiting: dict[Key, Lag] = {}
         self.read_rates: dict[Key, float] = {}  # likewise, in records per second
         self.lost: dict[Key, int] = {}  # likewise, only for groups that have lost records
@@ -173,6 +175,8 @@ class GroupLag:
                     await self.look()
                 except Exception:  # a problem with a metric must not stop the node
                     _log.exception("cannot determine consumer lag")
+                    # An old lag of 0 would claim that the group keeps up.
+                    self.lags, self.progress, self.waiting, self.read_rates = {}, {}, {}, {}
                 await asyncio.sleep(self.pause())
         finally:
             await self.close()
@@ -246,8 +250,8 @@ class GroupLag:
         rates = await self._note_offsets(committed, readable, now)
         self.read_rates = _only(self.read_rates, others) | rates
         await self._search(lane.clock, committed, readable)
-        in_order = {one.key for one in topics if one.source is None}
-        await self._measure(lane.clock, committed, readable, in_order, others)
+        by_key = {one.key: one for one in topics}
+        await self._measure(lane.clock, committed, readable, by_key, others)
         lane.clock.keep(set(lowest), {group for group, _ in committed})
         lane.lowest = lowest
 
@@ -279,12 +283,12 @@ class GroupLag:
         clock: LagClock,
         committed: Mapping[Key, Mapping[int, int]],
         readable: Mapping[TopicPartition, Readable],
-        in_order: Collection[Key],
+        topics: Mapping[Key, GroupTopic],
         others: Sequence[GroupTopic],
     ) -> None:
         def unread(key: Key, offsets: Mapping[int, int]) -> dict[int, Unread]:
             return {
-                at.partition.partition: clock.unread(at, known, in_order=key in in_order)
+                at.partition.partition: clock.unread(at, known, in_order=topics[key].source is None)
                 for at in _positions(key, offsets)
                 if (known := readable.get(at.partition))
             }
@@ -294,7 +298,7 @@ class GroupLag:
         for key, partitions in committed.items():
             found = unread(key, partitions)
             complete = len(found) == len(partitions)
-            certain = self._note_losses(key, partitions, readable, found, key in in_order)
+            certain = self._note_losses(clock, topics[key], partitions, readable, found)
             if records := sum(one.records for one in self._losses.of(key).values()):
                 lost[key] = records
             if lag := _sum_up(found.values(), complete=complete):
@@ -314,13 +318,14 @@ class GroupLag:
 
     def _note_losses(
         self,
-        key: Key,
+        clock: LagClock,
+        one: GroupTopic,
         committed: Mapping[int, int],
         readable: Mapping[TopicPartition, Readable],
         found: Mapping[int, Unread],
-        in_order: bool,
     ) -> dict[int, Unread]:
-        """Return what is unread after each commit, with an age that deletions do not lower."""
+        """Return what is unread after each commit, with the time since which it has waited."""
+        key, in_order = one.key, one.source is None
         topic = self._replicas.image.topics_by_name.get(key[1])
         with_commit = {number for number, offset in committed.items() if offset != NO_COMMIT}
         self._losses.keep_partitions(key, topic.topic_id if topic else None, with_commit)
@@ -333,7 +338,9 @@ class GroupLag:
                 losses = self._losses.watch(key, number, offset if in_order else start, start)
                 kept_for = retention.kept_for(self._replicas.replica(*tp))
                 losses.note(offset, start, unread, now, kept_for)
-                waiting[number] = unread._replace(written_at=losses.unread_since)
+                losses.wait = losses.wait or Wait(offset, one.reached_at(number, offset) or now)
+                since = losses.wait.note(offset, start, unread, clock.ends(tp), now)
+                waiting[number] = unread._replace(written_at=since)
         return waiting
 
     def _retention(self, topic: str) -> _Retention:

@@ -55,6 +55,13 @@ class GroupTopic(NamedTuple):
         known = image.topics_by_name.get(self.topic)
         return len(known.partitions) if known else 0
 
+    def reached_at(self, partition: int, position: int) -> float | None:
+        """When the group first committed this position, in Unix seconds; None if unknown."""
+        found = self.group.offsets.get(self.topic, partition)
+        if found is None or found.offset != position or found.reached_timestamp < 0:
+            return None
+        return found.reached_timestamp / 1000
+
     async def positions(self, image: MetadataImage) -> dict[int, int]:
         """Return the committed offset or ``NO_COMMIT`` by partition; empty if that is unknown."""
         group, found = self.group, dict[int, int]()

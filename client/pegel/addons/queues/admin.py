@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from pegel.addons.queues.backlog import first_positions
-from pegel.addons.queues.offsets import all_share_positions, set_start_offsets
+from pegel.addons.queues.offsets import all_share_positions, delete_start_offsets, set_start_offsets
 from pegel.addons.queues.progress import share_progress
 from pegel.admin.describe_groups import SHARE
 from pegel.admin.group_kinds import GroupPosition
@@ -34,6 +34,9 @@ class ShareGroups:
         self, group: str, starts: Mapping[TopicPartition, int], timeout: float
     ) -> None:
         await set_start_offsets(self._cluster, group, starts, timeout)
+
+    async def delete_positions(self, group: str, topics: Sequence[str], timeout: float) -> None:
+        await delete_start_offsets(self._cluster, group, topics, timeout)
 
     async def progress(
         self, group: str, leaders: Mapping[TopicPartition, int], timeout: float

@@ -14,6 +14,7 @@ from pegel.cluster.coordinator import Coordinator
 from pegel.errors import broker_error
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_share_group_offsets as alter
+from pegel.protocol.messages import delete_share_group_offsets as delete
 from pegel.protocol.messages import describe_share_group_offsets as describe
 from pegel.types import TopicPartition
 
@@ -109,6 +110,25 @@ async def set_start_offsets(
         every=True,
     )
     _check(group, _refusal(_altered(response)), needs="read")
+
+
+async def delete_start_offsets(
+    cluster: Cluster, group: str, topics: Iterable[str], timeout: float
+) -> None:
+    """Let a group without members forget these topics.
+
+    Raises:
+        PegelError: for example, the group has members.
+    """
+    named = [delete.DeleteShareGroupOffsetsRequestTopic(topic_name=name) for name in topics]
+    response = await Coordinator(cluster, group, needs="delete").ask(
+        delete.DeleteShareGroupOffsetsRequest(group_id=group, topics=named),
+        delete.DeleteShareGroupOffsetsResponse,
+        lambda answer: _refusal([answer, *answer.responses]).code,
+        timeout=timeout,
+    )
+    _check(group, _refusal([response]), needs="delete")
+    _check(group, _refusal(response.responses), needs="read")
 
 
 def _altered(response: alter.AlterShareGroupOffsetsResponse) -> Iterator[_Answer]:

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from pegel.admin.types import JobError, ShareProgress
 from pegel.cluster.cluster import Cluster
-from pegel.errors import PegelError
+from pegel.errors import UnsupportedVersionError, broker_error
 from pegel.protocol.messages import describe_share_partitions as progress
 from pegel.types import TopicPartition
 
@@ -15,7 +15,11 @@ from pegel.types import TopicPartition
 async def share_progress(
     cluster: Cluster, group: str, leaders: Mapping[TopicPartition, int], timeout: float
 ) -> dict[TopicPartition, ShareProgress]:
-    """What the members do, as the partitions' leaders know it; only Pegel's brokers tell."""
+    """What the members do, as the partitions' leaders know it; only Pegel's brokers tell.
+
+    Raises:
+        PegelError: a leader does not respond.
+    """
     topics: dict[int, set[str]] = {}
     for tp, leader in leaders.items():
         topics.setdefault(leader, set()).add(tp.topic)
@@ -35,10 +39,13 @@ async def share_progress(
     )
     found: dict[TopicPartition, ShareProgress] = {}
     for answer in answers:
-        if isinstance(answer, PegelError):  # too old, or it has just died
+        if isinstance(answer, UnsupportedVersionError):
             continue
         if isinstance(answer, BaseException):
             raise answer
+        if answer.error_code:
+            what = f"share group {group!r}"
+            raise broker_error(answer.error_code, what, answer.error_message, name=group)
         for topic in answer.topics:
             for one in topic.partitions:
                 found[TopicPartition(topic.topic_name, one.partition_index)] = ShareProgress(

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from pegel import CommittedOffset, PegelError, TopicPartition
-from pegel.admin.types import ConfigSource
+from pegel.admin.types import ConfigSource, CoordinatedList
 from pegel_tools.addons.mirror import copies, groups
 from pegel_tools.addons.mirror.ledger import Ledger, Owner
 from pegel_tools.addons.mirror.offset_map import Entry, Pair, Run
@@ -81,7 +81,7 @@ class FakeSite:
 
     # -- the admin
 
-    async def list_topics(self):
+    async def list_topics(self, internal=False, timeout=None):
         return list(self.topics.values())
 
     async def describe_topic(self, name):
@@ -115,16 +115,11 @@ class FakeSite:
             raise self.refusals[name]
         self.topics[name].settings = changed(self.topics[name].settings, changes)
 
-    async def list_groups(self):
+    async def list_groups(self, states=(), timeout=None):
         types = dict.fromkeys(self.groups, "Classic") | dict.fromkeys(self.share_groups, "Share")
-        return [SimpleNamespace(group=name, type=kind) for name, kind in types.items()]
-
-    async def _list_groups(self, states, timeout):
-        groups = [one for one in await self.list_groups() if one.group not in self.offline_groups]
-        return groups, {0} if self.offline_groups else set()
-
-    async def _without_leader(self, name, timeout):
-        return set()
+        groups = [SimpleNamespace(group=name, type=kind) for name, kind in types.items()]
+        listed = [one for one in groups if one.group not in self.offline_groups]
+        return CoordinatedList(listed, {0} if self.offline_groups else ())
 
     async def describe_groups(self, names):
         return {name: SimpleNamespace(members=self.members[name]) for name in names}

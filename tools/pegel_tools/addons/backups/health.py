@@ -6,21 +6,16 @@ from collections.abc import Sequence
 
 from pegel.admin.types import TopicDescription
 from pegel.client import AsyncClient
-from pegel.errors import PegelError
 from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK
 from pegel_tools.health.problem import Health, Problem
+from pegel_tools.health.unchecked import Gaps
 
 
 async def find_unfinished_restores(
-    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float
+    client: AsyncClient, topics: Sequence[TopicDescription], timeout: float, gaps: Gaps
 ) -> list[Problem]:
-    """As far as this user may see the topics' settings."""
-    try:
-        locks = await client.admin.topic_settings(
-            FENCING_LOCK, [topic.name for topic in topics], timeout=timeout
-        )
-    except PegelError:
-        return []
+    asking = client.admin.topic_settings(FENCING_LOCK, [t.name for t in topics], timeout=timeout)
+    locks = await gaps.read("restores", asking, {})
     names = sorted(topic for topic, lock in locks.items() if lock == RESTORE_LOCK)
     if not names:
         return []

@@ -35,7 +35,7 @@ from pegel_tools.addons.backups.format import (
 )
 from pegel_tools.copying.asking import each, settings_of
 from pegel_tools.copying.settings import TopicSettings, tombstones_kept_ms
-from pegel_tools.health.listings import listed_groups
+from pegel_tools.health.listings import leaderless, listed_groups
 
 T = TypeVar("T")
 
@@ -105,7 +105,9 @@ async def _wait_for_coordinators(client: AsyncClient, timeout: float) -> None:
     """Wait for elections, so that a failover does not leave a backup without some groups."""
     cluster, attempts = client._cluster, 0
     deadline = cluster.clock.monotonic() + timeout
-    while waiting := await client.admin._without_leader(GROUPS_TOPIC, timeout):
+    while waiting := leaderless(
+        await client.admin.list_topics(internal=True, timeout=timeout), GROUPS_TOPIC
+    ):
         if cluster.clock.monotonic() >= deadline:
             raise PegelError(f"{GROUPS_TOPIC}-{min(waiting)} has no leader", retriable=True)
         await asyncio.sleep(cluster.retry_pause(attempts))

@@ -32,10 +32,12 @@ from pegel_tools.addons.queues.job_counts import progress_document
 from pegel_tools.dry_run.reset_offsets import plan_reset
 from pegel_tools.health.diagnosis import explain_partitions, find_all_problems, find_obstacles
 from pegel_tools.health.explain import document as explanation
+from pegel_tools.health.listings import listed_groups
 from pegel_tools.health.losses import silent_voters
 from pegel_tools.health.optional_apis import if_supported
 from pegel_tools.health.problem import document as problem_document
 from pegel_tools.health.problem import worst
+from pegel_tools.health.unchecked import Cause, Gaps, Unchecked
 
 TIMEOUT = 10.0
 RECORDS_MAX = 200
@@ -61,9 +63,12 @@ class Answer(NamedTuple):
 
 async def _explain(client: AsyncClient, given: Arguments) -> Told:
     topic, partition = given.text("topic"), given.partition()
-    (found,) = await explain_partitions(client, topic, partition, TIMEOUT, with_values=False)
-    obstacles = await find_obstacles(client, [found], TIMEOUT)
-    return explanation(found, obstacles.get(partition))
+    gaps = Gaps()
+    (found,) = await explain_partitions(
+        client, topic, partition, TIMEOUT, with_values=False, gaps=gaps
+    )
+    obstacles = await find_obstacles(client, [found], TIMEOUT, gaps)
+    return {**explanation(found, obstacles.get(partition)), "unchecked": gaps.document()}
 
 
 async def _topic_settings(client: AsyncClient, given: Arguments) -> Told:
@@ -223,16 +228,16 @@ async def _produce(client: AsyncClient, given: Arguments) -> Told:
 
 
 async def _groups(client: AsyncClient, _given: Arguments) -> Told:
-    listed = await client.admin.list_groups(timeout=TIMEOUT)
+    listed, why_incomplete = await listed_groups(client.admin, TIMEOUT)
+    gaps = Gaps([Unchecked("groups", why_incomplete)])
+    if len(listed) > LAGS_MAX:
+        gaps.add("lag", f"only {LAGS_MAX} of {len(listed):,} groups are looked at", Cause.LIMIT)
     described = await client.admin.describe_groups(
         [g.group for g in listed if g.protocol_type in {"consumer", "share", ""}], timeout=TIMEOUT
     )
 
-    async def lag(group: str) -> tuple[int | None, list[str]] | None:
-        try:
-            lags = await client.admin.group_lag(group, timeout=TIMEOUT)
-        except PegelError:
-            return None
+    async def lag(group: str) -> tuple[int | None, list[str]]:
+        lags = await gaps.read("lag", client.admin.group_lag(group, timeout=TIMEOUT), [])
         return total_lag([one.records for one in lags]), sorted({one.topic for one in lags})
 
     names = [g.group for g in listed]
@@ -248,7 +253,8 @@ async def _groups(client: AsyncClient, _given: Arguments) -> Told:
                 "members": len(described[g.group].members) if g.group in described else None,
             }
             for g in listed
-        ]
+        ],
+        "unchecked": gaps.document(),
     }
 
 

@@ -84,6 +84,8 @@ class Checks:
         self._judging = asyncio.Lock()
         self._published: dict[str, object] = {}
         self._undecided: Problem | None = None
+        # Until each has been taken, nothing shows that the cluster is healthy.
+        self._untaken = {r for r in READINGS if shows_groups or r.subject is not Subject.GROUPS}
         self._settings_changed = asyncio.Event()
         self._settings_changed.set()
 
@@ -108,6 +110,12 @@ class Checks:
         others = [_OUTDATED] if undecided is None and self._is_outdated() else []
         verdict = yield from judge_in_steps(replace(self._collector.facts, others=others))
         told = verdict_document(verdict)
+        # Without topics, no settings are read.
+        awaited = [
+            r for r in self._untaken if self._look.topics or r.subject is not Subject.SETTINGS
+        ]
+        if awaited and verdict.health is Health.HEALTHY:
+            told["health"] = Health.UNKNOWN.name.lower()
         if told != self._published:
             self._published = told
             self._tell(told, "" if undecided is None else undecided.text)
@@ -182,7 +190,9 @@ class Checks:
                 await self._take(reading, client)
                 if not self._collector.facts.knows_minimum:
                     return False
-        return True
+        return not any(
+            self._collector.has_failed(r.read) for r in READINGS if r.subject is Subject.SETTINGS
+        )
 
     async def _repeat(self, reading: Reading, client: AsyncClient) -> None:
         now = self._clock.monotonic
@@ -201,6 +211,8 @@ class Checks:
     async def _take(self, reading: Reading, client: AsyncClient) -> None:
         before = self._collector.facts
         with suppress(AuthorizationError):  # the page shows what its viewer may see
-            await reading.take(self._collector, client)
-        if self._collector.facts != before:
+            await self._collector.take(reading.read, client)
+        is_first = reading in self._untaken
+        self._untaken.discard(reading)
+        if self._collector.facts != before or is_first:
             await self.judge()

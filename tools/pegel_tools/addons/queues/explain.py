@@ -17,7 +17,16 @@ from pegel.runtime.plurals import counted, span
 from pegel.types import TopicPartition
 from pegel_tools.addons.queues.job_counts import dead_letter_topic, last_error, waiting
 from pegel_tools.health.explain import explain_held_back
-from pegel_tools.health.explain_group import FRESH, Finding, listed, show_record, without_leader
+from pegel_tools.health.explain_group import (
+    FRESH,
+    NOTHING_HOLDS,
+    Finding,
+    describe_wait,
+    listed,
+    show_record,
+    wait_of,
+    without_leader,
+)
 from pegel_tools.health.lost_members import NO_ACTIVITY, Members
 
 NOT_OFFERED = (
@@ -61,7 +70,7 @@ def explain_share_group(
             how += f", of which {retrying} failed and will be tried again"
         if rejected:
             how += f"; {_given_up_by_workers(lags, rejected)}"
-        found = [Finding(f"nothing holds the group up; {how}", is_problem=False)]
+        found = [Finding(f"{NOTHING_HOLDS}; {how}", is_problem=False)]
     elif rejected:
         found.append(Finding(_given_up_by_workers(lags, rejected), is_problem=False))
     if skipped:
@@ -202,13 +211,12 @@ class _Causes:
             yield self._full(tp, progress)
         elif (
             lag.records
-            and (lag.seconds or 0.0) > FRESH
+            and wait_of(lag) > FRESH
             and lag.records > (0 if progress is None else progress.archiving)
             and tp not in self._orphans()
             and not self._owners(tp, self._members.unheard)
         ):
-            age = span(lag.seconds or 0.0)
-            what = f"{counted(lag.records, 'job')} left in {tp}, the oldest {age} old"
+            what = f"{counted(lag.records, 'job')} left in {tp}, {describe_wait(lag)}"
             yield f"{what}: {self._why_late(tp, lag.records, progress)}"
 
     def _full(self, tp: TopicPartition, progress: ShareProgress) -> str:

@@ -3,10 +3,10 @@ import { html, useState } from "./view.js";
 import { useCluster } from "./live.js";
 import { Problems } from "./verdict.js";
 import { AlterSetting } from "./changes.js";
-import { Problem, Settings, Table, useAnswer } from "./parts.js";
+import { Problem, Settings, Table, Unchecked, useAnswer } from "./parts.js";
 import { bytes, clockTime, number, t } from "./words.js";
 
-const LOOK = { healthy: "good", degraded: "warn", unavailable: "bad" };
+const LOOK = { healthy: "good", unknown: "warn", degraded: "warn", unavailable: "bad" };
 
 export function Cluster({ access }) {
   const { verdict, connection, brokers } = useCluster();
@@ -58,14 +58,16 @@ function Quorum({ quorum }) {
 }
 
 function Moves({ moves }) {
-  if (!Array.isArray(moves)) return null;
+  if (moves?.error) return html`<h2>${t("moves")}</h2><${Unchecked} gaps=${[{ what: "reassignments", why: moves.error }]} />`;
+  if (!moves) return null;
   return html`<h2>${t("moves")}</h2>
     <${Table} label=${t("moves")} empty=${t("moves.none")} head=${["partition", "to", "from"].map((key) => t(`column.${key}`))}
       rows=${moves.slice(0, 200).map((m) => [m.partition, m.adding.join(", "), m.removing.join(", ")])} />`;
 }
 
 function Disks({ disks }) {
-  if (!Array.isArray(disks)) return null;
+  if (disks?.error) return html`<h2>${t("disks")}</h2><${Unchecked} gaps=${[{ what: "disks", why: disks.error }]} />`;
+  if (!disks) return null;
   return html`<h2>${t("disks")}</h2>
     <${Table} label=${t("disks")} right=${[2, 3]} head=${["broker", "full", "free", "held", "path"].map((key) => t(`column.${key}`))}
       rows=${disks.map((d) => [d.broker,

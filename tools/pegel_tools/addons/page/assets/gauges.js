@@ -2,6 +2,7 @@
 import { html, useEffect, useRef, useState } from "./view.js";
 import { rateOf } from "./live.js";
 import { ask } from "./ask.js";
+import { Unchecked } from "./parts.js";
 import { replicaState } from "./replicas.js";
 import { height, staff } from "./scale.js";
 import { clockTime, compact, number, t } from "./words.js";
@@ -82,6 +83,7 @@ function Why({ p }) {
       <p class="reason">${told.why}.</p>
       <h4>${t("why.next")}</h4>
       <ul>${told.outlook.map((line) => html`<li>${line}</li>`)}</ul>
+      <${Unchecked} gaps=${told.unchecked} />
       ${told.timeline.length > 0 && html`
         <h4>${t("why.timeline")}</h4>
         <ol>${told.timeline.map((e) => html`<li><time>${clockTime(e.at_ms, { fine: true })}</time> ${e.text}</li>`)}</ol>`}

@@ -2,7 +2,7 @@
 import { html, useState } from "./view.js";
 import { order } from "./ask.js";
 import { Change } from "./changes.js";
-import { Name, Problem, Table, useAnswer } from "./parts.js";
+import { Name, Problem, Table, Unchecked, useAnswer } from "./parts.js";
 import { compare } from "./replicas.js";
 import { number, span, t } from "./words.js";
 
@@ -20,13 +20,14 @@ function All() {
   return html`
     <h1>${t("nav.groups")}</h1>
     <${Problem} text=${error} />
+    <${Unchecked} gaps=${found?.unchecked} />
     <form class="tools" role="search" onSubmit=${(event) => event.preventDefault()}>
       <input type="search" aria-label=${t("groups.find")} placeholder=${t("groups.find")} value=${text} onInput=${(event) => setText(event.target.value)} />
       <label>${t("sort")} <select value=${order} onChange=${(event) => setOrder(event.target.value)}>
         ${["group", "lag"].map((name) => html`<option value=${name}>${t(`column.${name}`)}</option>`)}
       </select></label>
     </form>
-    ${found && html`<${Table} label=${t("nav.groups")} right=${[3, 4]} empty=${t(text ? "nothing.found" : "groups.none")}
+    ${found && html`<${Table} label=${t("nav.groups")} right=${[3, 4]} empty=${t(text || found.unchecked?.length ? "nothing.found" : "groups.none")}
       head=${["group", "state", "type", "members", "lag"].map((key) => t(`column.${key}`))}
       rows=${groups.map((g) => [html`<a href=${`#/groups/${encodeURIComponent(g.group)}`}>${g.group}</a>`, g.state, g.type, number(g.members), html`<span class=${g.lag ? "warn" : ""}>${number(g.lag)}</span>`])} />`}`;
 }

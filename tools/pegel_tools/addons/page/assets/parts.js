@@ -41,6 +41,11 @@ export function Problem({ text }) {
   return text ? html`<p class="problem" role="alert">${text}</p>` : null;
 }
 
+/** What the server could not look at, as ``unchecked.py`` tells it. */
+export function Unchecked({ gaps = [] }) {
+  return gaps.map((gap) => html`<p class="warn unchecked" role="status">${t("unchecked", gap)}</p>`);
+}
+
 // A narrow column breaks names after their dots.
 const dotted = (name) => name.split(/(?<=\.)/).flatMap((part) => [part, html`<wbr />`]);
 

@@ -3,7 +3,7 @@ import { html, useState } from "./view.js";
 import { rateOf, useCluster } from "./live.js";
 import { AlterSetting, Change, CreateTopic, GrowTopic } from "./changes.js";
 import { Produce, Records } from "./records.js";
-import { Name, Problem, Settings, Table, useAnswer } from "./parts.js";
+import { Name, Problem, Settings, Table, Unchecked, useAnswer } from "./parts.js";
 import { badness, compare } from "./replicas.js";
 import { bytes, compact, number, t } from "./words.js";
 
@@ -85,7 +85,8 @@ function Readers({ name }) {
   const groups = (found?.groups ?? []).filter((g) => g.topics.includes(name));
   return html`<details open><summary>${t("topic.groups")}</summary>
     <${Problem} text=${error} />
-    ${found && html`<${Table} label=${t("topic.groups")} right=${[2]} empty=${t("topic.groups.none")}
+    <${Unchecked} gaps=${found?.unchecked} />
+    ${found && html`<${Table} label=${t("topic.groups")} right=${[2]} empty=${t(found.unchecked?.length ? "nothing.found" : "topic.groups.none")}
       head=${["group", "state", "lag"].map((key) => t(`column.${key}`))}
       rows=${groups.map((g) => [html`<a href=${`#/groups/${encodeURIComponent(g.group)}`}>${g.group}</a>`, g.state, number(g.lag)])} />`}
   </details>`;

@@ -3,8 +3,8 @@ import { html } from "./view.js";
 import { clockTime, has, t } from "./words.js";
 
 const LINES_AT_ONCE = 5;
-const LOOK = { healthy: "good", degraded: "warn", unavailable: "bad" };
-const SIGNS = { healthy: "●", degraded: "▼", unavailable: "✕" };
+const LOOK = { healthy: "good", unknown: "warn", degraded: "warn", unavailable: "bad" };
+const SIGNS = { healthy: "●", unknown: "○", degraded: "▼", unavailable: "✕" };
 
 // The server's words are English; a language with words of its own puts them together from ``about``.
 const said = (prefix, one) => (has(`${prefix}.${one.kind}`) ? t(`${prefix}.${one.kind}`, one.about) : one.text);
@@ -13,10 +13,10 @@ const advice = (p) => (/^pegel /.test(p.command) || !has(`next.${p.kind}`) ? p.c
 
 export function Problems({ problems }) {
   // Of a problem in a healthy cluster, such as a group that stands still, the sign is no good news.
-  const weight = (p) => (p.health === "healthy" ? "degraded" : p.health);
+  const weight = (p) => (p.kind === "unchecked" ? "unknown" : p.health === "healthy" ? "degraded" : p.health);
   return html`<ul class="problems">${problems.map((p) => html`
     <li><span class=${`sign ${LOOK[weight(p)]}`} aria-hidden="true">${SIGNS[weight(p)]}</span>
-      <div><p>${said("problem", p)}</p><code>${advice(p)}</code></div></li>`)}</ul>`;
+      <div><p>${said("problem", p)}</p>${p.kind !== "unchecked" && html`<code>${advice(p)}</code>`}</div></li>`)}</ul>`;
 }
 
 export function Verdict({ cluster }) {

@@ -167,6 +167,8 @@ export const en = {
   "reset.done": "Done. The group continues from there.",
   "reset.members": "The group has active members. Stop them first; otherwise the reset is rejected.",
   "health.healthy": "● Healthy",
+  "health.unknown": "○ Not everything has been checked",
+  "unchecked": ({ what, why }) => `Could not check the ${what}: ${why}`,
   "health.degraded": "▼ Works, but may not survive the next failure",
   "health.unavailable": "✕ Partly unavailable",
   "cluster.untold": "This cluster does not report it.",
