@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import ctypes
 import gc
 from collections.abc import Callable
 from random import Random
 
 from pegel.runtime.clock import Clock
 from pegel.runtime.ticks import TICK, next_tick
+from pegel_broker.log.free_memory import return_free_memory
 
 # A topic with a thousand partitions creates about 100,000 objects that stay. With Python's default
 # thresholds, each such burst would trigger several full collections on the event loop. A collection
@@ -29,12 +29,6 @@ def prepare() -> None:
     gc.collect()
     gc.freeze()  # modules stay, so the garbage collector need not check them again
     gc.set_threshold(*GC_THRESHOLDS)
-
-
-def _return_free_memory() -> None:
-    """glibc keeps the memory of large buffers for reuse, but those of recovery are needed once."""
-    if trim := getattr(ctypes.CDLL(None), "malloc_trim", None):
-        trim(0)
 
 
 class Collector:
@@ -58,7 +52,7 @@ class Collector:
         """
         gc.collect(1)
         gc.freeze()  # most of these objects stay as well
-        _return_free_memory()
+        return_free_memory()  # The large buffers of recovery are needed only once.
         self._on_beat(clock)
 
     def _on_beat(self, clock: Clock) -> None:

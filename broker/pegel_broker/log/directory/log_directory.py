@@ -24,6 +24,7 @@ from pegel_broker.log.directory.disk_reserve import DiskReserve
 from pegel_broker.log.directory.read_handles import ReadHandles
 from pegel_broker.log.directory.space_watch import SpaceWatch
 from pegel_broker.log.errors import CorruptLogError, LogError, NoRoomError
+from pegel_broker.log.free_memory import ReplacedBuffers
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
 from pegel_broker.log.results import Buffer
 from pegel_broker.log.segments.segment import Segment, sync_path
@@ -260,6 +261,7 @@ class LogDirectory:
             RetryingDiskQueue(world.new_disk_queue(name), partial(self._on_shortage, name))
             for name in ("log-write", "log-read", "log-background")
         ]
+        self.replaced_buffers = ReplacedBuffers()  # only for the background queue
         self.handles = ReadHandles(self.reads, files.readers)
         self._writers = Writers(world.disk, files.writers)
         # Whether the directory is offline only because a shutdown stopped waiting for a resource,

@@ -208,8 +208,10 @@ class LogSaver:
         if self._state.deleted or (self._writing or point) is not point:
             return None
         self._writing = point
-        packed = point.write(self._checkpoints.directory.disk)
+        directory = self._checkpoints.directory
+        packed = point.write(directory.disk)
         self._writing = None
+        directory.replaced_buffers.add(point.producers.snapshot.size)
         return packed
 
     def _saved(self, point: SavePoint, packed: FrozenProducers | None) -> None:
@@ -240,7 +242,7 @@ class LogSaver:
         producers.expire_verifications(until_ms)
         # Keep a reference to the current store, because a truncation may give the log a new store
         # before the producers have been packed into a new snapshot.
-        store = producers.store
+        store, directory = producers.store, self._checkpoints.directory
 
         def adopt(packed: FrozenProducers) -> None:
             before = len(store)
@@ -249,9 +251,14 @@ class LogSaver:
                 name = f"{self._state.topic}-{self._state.partition}"
                 _log.info(Event("producers_deleted", partition=name, count=count, reason="expired"))
 
+        def pack(frozen: FrozenProducers) -> FrozenProducers:
+            packed = frozen.packed(expire_until_ms=until_ms)
+            if packed.snapshot is not frozen.snapshot:
+                directory.replaced_buffers.add(frozen.snapshot.size)
+            return packed
+
         if len(store):
-            pack = partial(store.freeze().packed, expire_until_ms=until_ms)
-            self._checkpoints.directory.run("background", pack, adopt)
+            directory.run("background", partial(pack, store.freeze()), adopt)
 
     def on_deleted(self) -> None:
         self.unwritten.clear()

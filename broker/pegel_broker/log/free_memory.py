@@ -1,0 +1,31 @@
+"""Returns freed memory to the operating system, where the allocator would keep it."""
+
+from __future__ import annotations
+
+import ctypes
+
+# The process grows by about this much while large buffers are replaced.
+KEPT_BYTES_MAX = 4 << 20
+
+
+def return_free_memory() -> None:
+    """Release what glibc keeps for reuse. Any thread may call this; it takes milliseconds."""
+    if trim := getattr(ctypes.CDLL(None), "malloc_trim", None):
+        trim(0)
+
+
+class ReplacedBuffers:
+    """Counts the buffers that one thread replaces, and now and then returns their memory.
+
+    glibc reuses memory only for the thread that has allocated it. So when a disk queue rewrites
+    what another thread has loaded, the process would keep the memory of both copies for ever.
+    """
+
+    def __init__(self) -> None:
+        self._bytes = 0
+
+    def add(self, size: int) -> None:
+        self._bytes += size
+        if self._bytes >= KEPT_BYTES_MAX:
+            self._bytes = 0
+            return_free_memory()
