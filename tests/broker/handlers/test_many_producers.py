@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
 import tracemalloc
 
 import pytest
 
 from dev.support.calls import counting_calls
 from dev.support.logs import admit
-from dev.support.node import NodeUnderTest, unhurried_node
+from dev.support.node import TIMEOUT, NodeUnderTest, RawClient, unhurried_node
 from pegel.protocol.codec import max_request_elements
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_producers import (
@@ -17,6 +18,7 @@ from pegel.protocol.messages.describe_producers import (
     ProducerState,
     TopicRequest,
 )
+from pegel.protocol.messages.find_coordinator import FindCoordinatorRequest, FindCoordinatorResponse
 from pegel.protocol.messages.list_transactions import (
     ListTransactionsRequest,
     ListTransactionsResponse,
@@ -28,7 +30,6 @@ from pegel_broker.coordinator.transaction.table import TransactionTable
 from pegel_broker.handlers import transactions as handlers
 from pegel_broker.log import PartitionLog
 from pegel_broker.log.producers.producer import ProducedBatch
-from tests.broker.handlers.test_transactions import begin
 
 OPEN = 5_000_000  # the producer id of the only open transaction
 
@@ -96,6 +97,18 @@ async def test_a_long_list_of_producers_is_not_made_before_the_client_reads_it()
     assert peak < size / 10
 
 
+async def _load_coordinators(client: RawClient) -> None:
+    """The first search for a coordinator creates ``__transaction_state``."""
+    find = FindCoordinatorRequest(key="t", key_type=1)
+    everything = ListTransactionsRequest(wants_left_out=True)
+    async with asyncio.timeout(TIMEOUT):
+        while True:
+            found = await client.ask(find, 3, FindCoordinatorResponse)
+            listed = await client.ask(everything, 1, ListTransactionsResponse)
+            if not (found.error_code or listed.error_code or listed.left_out):
+                return
+
+
 def _add_past_ids(node: NodeUnderTest, numbers: range) -> TransactionTable:
     runtime = node.node.broker.coordinators.transactions
     table = runtime.machine(next(p for p in runtime.partitions() if not runtime.check(p))).known
@@ -117,7 +130,7 @@ def _add_past_ids(node: NodeUnderTest, numbers: range) -> TransactionTable:
 async def test_a_filtered_list_does_not_look_at_past_transactions(filters, expected) -> None:
     async with unhurried_node(**{"transaction.state.log.num.partitions": 1}) as node:
         client = await node.connect()
-        await begin(client)
+        await _load_coordinators(client)
         table = _add_past_ids(node, range(20_000))
         request = ListTransactionsRequest(**filters)
         await client.ask(request, 1, ListTransactionsResponse)  # compiles the codecs
@@ -132,7 +145,7 @@ async def test_a_filter_may_have_a_million_producer_ids() -> None:
     assert most > 1_000_000 > handlers.PRODUCER_IDS_AT_ONCE
     async with unhurried_node(**{"transaction.state.log.num.partitions": 1}) as node:
         client = await node.connect()
-        await begin(client)
+        await _load_coordinators(client)
         _add_past_ids(node, range(100))
 
         async def listed(count: int, state: str) -> tuple[int, list[str]]:
@@ -151,7 +164,7 @@ async def test_a_long_filter_counts_as_waiting_until_it_is_answered(monkeypatch)
     counted: list[int] = []
     async with unhurried_node() as node:
         client = await node.connect()
-        await begin(client)
+        await _load_coordinators(client)
         (connection,) = (one for one in node.node.listener._connections if one._client_id == "raw")
 
         def candidates(*_: object, **__: object) -> list[str]:

@@ -16,7 +16,7 @@ from dev.support.load import PATIENCE, Load
 from dev.support.tiers import marked
 from dev.support.upgrades import ROOT, Nodes, roll, sources_of
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import RECENT, RELEASES
+from pegel_bench.chaos.releases import LATEST, RECENT, RELEASES
 from tests.system.process.shared_value import share_a_value
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
@@ -107,3 +107,39 @@ def test_an_upgrade_from_a_recent_release_and_back(commit: str, tmp_path: Path) 
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
         stack.callback(nodes.close)
         asyncio.run(main(nodes, sources_of(commit, tmp_path / "old")))
+
+
+@pytest.mark.nightly
+def test_an_open_transaction_outlasts_an_upgrade_and_back(tmp_path: Path) -> None:
+    """Today's producer snapshots have an entry for its age, which the last release must skip."""
+
+    async def main(nodes: Nodes, old: Path) -> None:
+        async def start(sources: Path) -> None:
+            await asyncio.to_thread(nodes.close)
+            for n in nodes.clients:
+                nodes.start(n, sources)
+            for n in nodes.clients:
+                await asyncio.to_thread(nodes.ready, n)
+
+        await start(old)
+        async with pegel.AsyncClient(nodes.bootstrap) as client:
+            await client.admin.create_topic("t", partitions=1, replication=3)
+            producer = client.producer(transactional_id="job", transaction_timeout=600.0)
+            async with producer.transaction():
+                for sources in (ROOT, old, ROOT):
+                    await producer.send("t", b"x", timestamp=1)
+                    await start(sources)
+                    (held,) = (await client.admin.held_back([("t", 0)], timeout=PATIENCE)).values()
+                    assert (held.hangs, held.producer.open_since_offset) == (False, 0)
+                    assert (held.producer.last_written_ms > 1) == (sources == ROOT)
+            async with client.consumer(
+                "t", offset_reset="earliest", isolation="read_committed"
+            ) as consumer:
+                batch = await consumer.next_batch(timeout=PATIENCE)
+                assert batch is not None
+                assert batch.offsets[0] == 0
+
+    with ExitStack() as stack:
+        nodes = Nodes(tmp_path, stack.enter_context(Ports()))
+        stack.callback(nodes.close)
+        asyncio.run(main(nodes, sources_of(LATEST, tmp_path / "old")))
