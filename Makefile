@@ -159,6 +159,7 @@ test-campaigns: $(STAMP) ## run short versions of campaigns that no test runs (n
 	$(CAMPAIGN).mirror.move --seconds 10
 	$(CAMPAIGN).small_site --times 2
 	$(CAMPAIGN).small_site.churn --minutes 1 --partitions 1000
+	$(CAMPAIGN).small_site.flink_week --minutes 1
 	$(CAMPAIGN).ordinary_life --minutes 3
 	$(CAMPAIGN).uneventful_day
 	$(CAMPAIGN).kubernetes.rolling_update

@@ -53,6 +53,13 @@ TOOLS = {
         "dev.campaigns.small_site.churn",
         "delete 100,000 partitions on three nodes with 256 MB each",
     ),
+    "flink-week": Tool(
+        "dev.campaigns.small_site.flink_week",
+        "find a hanging transaction on a node with 256 MB, after a week of Flink",
+    ),
+    "engines": Tool(
+        "dev.campaigns.programs.engines", "run Flink and Spark while brokers die; check all results"
+    ),
     "uneventful-day": Tool(
         "dev.campaigns.uneventful_day", "compare what clients see of harmless events, by release"
     ),

@@ -20,7 +20,7 @@ RUN_BY_TESTS = {
     "sinks": "system/campaigns/test_sinks.py",
 }
 # These need programs that CI does not have.
-BY_HAND = ("kubernetes.api_server",)
+BY_HAND = ("kubernetes.api_server", "programs.engines")
 STARTED_BY_CAMPAIGNS = {
     "exactly_once.loops",
     "imports.program",

@@ -1,0 +1,1 @@
+"""Runs Apache Flink and Apache Spark against Pegel while brokers fail."""
