@@ -123,7 +123,6 @@ class RecordAdmin(AdminBase):
             for p in answer.partitions:
                 tp = TopicPartition(answer.name, p.partition_index)
                 code = to_error_code(p.error_code)
-                self._cluster.pool.on_error(leader, code)
                 found[tp] = (
                     broker_error(p.error_code, str(tp), needs="delete", name=tp.topic)
                     if code

@@ -138,10 +138,10 @@ class Coordinator:
                 asked_at = clock.monotonic()
                 self.was_asked = True
                 message = request if again is None or not attempts else again
-                asked = self._known
-                response = await self._ask_known(asked, message, response_type, left + wait, newest)
+                response = await self._ask_known(
+                    self._known, message, response_type, left + wait, newest
+                )
                 code = to_error_code(error_of(response))
-                self._cluster.pool.on_error(asked, code, self.purpose)
                 if code not in _MOVED and code not in _LATER and not (every and code.retriable):
                     return response
                 busy = busy + 1 if code is ErrorCode.CONCURRENT_TRANSACTIONS else 0

@@ -213,7 +213,6 @@ async def ask_leader(
         for p in answer.partitions:
             tp = TopicPartition(answer.name, p.partition_index)
             if p.error_code:
-                pool.on_error(leader, p.error_code)
                 errors[tp] = broker_error(p.error_code, str(tp), needs="describe", name=tp.topic)
             else:
                 found[tp] = OffsetAndTime(p.offset, p.timestamp, p.leader_epoch)

@@ -100,6 +100,8 @@ class Metadata:
         self._shut_out = 0
         self._bootstrap = [Endpoint(-1 - i, *address) for i, address in enumerate(bootstrap)]
         self._pool, self._clock, self._random, self._options = pool, clock, rng, options
+        pool.on_wrong_broker = self._rebootstrap
+        self._is_rebootstrapping = False
         self._wanted: dict[str, None] = {}
         self._creating: set[str] = set()
         self._refreshing: asyncio.Task[None] | None = None
@@ -450,7 +452,21 @@ class Metadata:
                 response = await self._pool.ask(
                     endpoint, request, MetadataResponse, purpose=purpose, timeout=timeout
                 )
-                self.remember(Endpoint(b.node_id, b.host, b.port) for b in response.brokers)
+                self._learn_brokers(response)
+
+    def _learn_brokers(self, response: MetadataResponse) -> None:
+        self.remember(Endpoint(b.node_id, b.host, b.port) for b in response.brokers)
+        self._pool.cluster_id = response.cluster_id or ""
+        self._is_rebootstrapping = False
+
+    def _rebootstrap(self) -> None:
+        """Ask the bootstrap addresses too, where any broker may answer.
+
+        A broker has rejected a connection that was meant for another. Perhaps a new cluster runs
+        at the same addresses, and then every known broker is rejected.
+        """
+        self._is_rebootstrapping = True
+        self.request_refresh()
 
     async def learn(self, topic_ids: Iterable[uuid.UUID], *, timeout: float) -> None:
         """Add topics to the view that are known by their ids only; unknown ones are left out.
@@ -496,7 +512,7 @@ class Metadata:
         if response.error_code:
             raise broker_error(response.error_code, f"metadata from {endpoint}")
         self._told_by = endpoint.host, endpoint.port
-        self.remember(Endpoint(b.node_id, b.host, b.port) for b in response.brokers)
+        self._learn_brokers(response)
         if endpoint.node_id < 0 and response.brokers:
             # From now on, its advertised address is used; the other connection would stay idle.
             self._pool.retire(endpoint.node_id, CONTROL)
@@ -528,7 +544,7 @@ class Metadata:
         doubted = self._told_by if self._in_vain_until - self._in_vain_since > _DOUBT else None
         known = [self.view.brokers[n] for n in sorted(self.view.brokers)]
         self._random.shuffle(known)
-        addresses = {(e.host, e.port) for e in known}
+        addresses = set() if self._is_rebootstrapping else {(e.host, e.port) for e in known}
         known += [e for e in self._bootstrap if (e.host, e.port) not in addresses]
         addresses = {(e.host, e.port) for e in known}
         known += [

@@ -231,8 +231,6 @@ async def fetch_from(
         for topic in response.responses
         for data in topic.partitions
     }
-    for data in found.values():
-        cluster.pool.on_error(leader, data.error_code, FETCH)
     return {tp: found[tp] for tp in partitions if tp in found}, None
 
 

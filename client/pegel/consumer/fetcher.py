@@ -444,8 +444,6 @@ class Fetcher:
                     state.high_watermark = data.high_watermark
                     state.last_stable_offset = data.last_stable_offset
                     state.log_start_offset = data.log_start_offset
-                else:
-                    self._cluster.pool.on_error(node.endpoint, data.error_code, self._purpose)
                 if node.generations[tp] == state.fetch_generation:
                     self._on_partition(state, data, endpoints, now)
         self.wake()

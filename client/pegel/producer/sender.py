@@ -514,7 +514,6 @@ class Sender:
                 self._on_written(queue, batch, answer)
             else:
                 self._on_refused(queue, batch, answer, response.endpoints, now)
-                self._pool.on_error(sent.broker.endpoint, answer.error_code, PRODUCE)
             if queue.idle:
                 self._active.pop(queue, None)
         if self._active:

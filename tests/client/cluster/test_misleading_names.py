@@ -166,13 +166,26 @@ async def test_a_client_recovers_when_names_have_led_to_other_brokers(site, call
 
 
 @simulated
-async def test_changes_of_leader_do_not_replace_connections(site):
-    async with site.new_client() as client:
-        await client.send("orders", b"order", partition=0)
-        pool, view = client._cluster.pool, client._cluster.metadata.view
-        leader = view.leader("orders", 0)
-        connection = pool.ready(leader, "produce")
-        for pause in 0.1, 0.5, 10.0, 10.0, 0.0:
-            pool.on_error(leader, pegel.ErrorCode.NOT_LEADER_OR_FOLLOWER, "produce")
-            await asyncio.sleep(pause)
-        assert pool.ready(leader, "produce") is connection
+async def test_no_broker_lists_its_groups_in_the_place_of_another(site):
+    groups = [f"group-{number}" for number in range(6)]
+    for group in groups:
+        await site.client.admin.alter_group_offsets(group, {("orders", 0): 0})
+    wrong = {"n1": "n3", "n2": "n3"}
+    async with Misleading(site, lambda host: wrong.get(host, host)).client("n3:9092") as client:
+        listing = asyncio.ensure_future(client.admin.list_groups())
+        await asyncio.sleep(2.0)
+        wrong.clear()
+        assert sorted(group.group for group in await listing) == groups
+
+
+@pytest.mark.parametrize("call", ["send", "group offsets"])
+@simulated
+async def test_a_client_goes_on_with_a_new_cluster_at_the_same_addresses(site, call):
+    await site.client.create_topic("single", partitions=1, replication=1)
+    network = Misleading(site, lambda host: host)
+    async with network.client() as client:
+        await CALLS[call](client)
+        client._cluster.pool.cluster_id = "the earlier cluster"
+        for transport in network.transports:
+            transport.abort()
+        await asyncio.wait_for(CALLS[call](client), 5.0)

@@ -197,8 +197,6 @@ class ShareSession:
                     _check_moved(place, names, data.error_code)
                     is_stale = True
                     self.asked -= {place}
-                    if not self.asked & places:  # the end of a connection releases its jobs
-                        self._cluster.pool.on_error(self.node, data.error_code, self._purpose)
                 else:
                     jobs += self._jobs(place, names.get(topic.topic_id, ""), data)
         return jobs, is_stale and not jobs

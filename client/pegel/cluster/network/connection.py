@@ -322,6 +322,11 @@ class Connection:
         self.features = {f.name: f.max_version_level for f in response.finalized_features}
         self.features_epoch = response.finalized_features_epoch
 
+    @property
+    def checks_identity(self) -> bool:
+        """Whether the broker can reject a connection that is meant for another broker."""
+        return self._both_have(ApiKey.API_VERSIONS, _GREETING_BY_NAME)
+
     def version_for(
         self, api_key: int, max_version: int | None = None, min_version: int = 0
     ) -> int:

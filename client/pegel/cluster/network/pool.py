@@ -14,14 +14,17 @@ from collections import Counter
 from collections.abc import Callable, Coroutine, Mapping
 from functools import partial
 from typing import Any, NamedTuple, TypeVar
-from weakref import WeakKeyDictionary
 
 from pegel.cluster.network.attempts import first_to_answer
 from pegel.cluster.network.backoff import Backoff
-from pegel.cluster.network.connection import NEWEST_GREETING, BrokerIdentity, Connection
+from pegel.cluster.network.connection import (
+    NEWEST_GREETING,
+    BrokerIdentity,
+    Connection,
+    WrongBrokerError,
+)
 from pegel.config import ClientOptions
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, client_user
-from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.limited_log import LimitedLog
@@ -45,10 +48,6 @@ _SESSION_SHARE = 0.85
 _NEVER = float("inf")
 # After so many seconds without an attempt, a broker may have been back in the meantime.
 _NEW_SERIES_AFTER = 5.0
-# With these errors, a broker says that a request was meant for another broker.
-_DENIALS = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NOT_COORDINATOR)
-# Seconds of such errors after which a connection is replaced. A failover takes less time.
-_DENIED_MAX = 2.0
 
 
 class Endpoint(NamedTuple):
@@ -108,7 +107,9 @@ def other_loop() -> ClosedError:
 class ConnectionPool:
     """Opens, keeps and closes connections. Host names are resolved again for each one.
 
-    With a ``cluster_id``, each connection is checked to lead to the broker that it is meant for.
+    A name may lead to the wrong broker while a DNS cache is out of date. Once ``cluster_id`` is
+    known, each new connection names the broker that it is meant for, and any other broker rejects
+    it (KIP-1242). ``on_wrong_broker`` is called then.
     """
 
     def __init__(
@@ -122,7 +123,10 @@ class ConnectionPool:
     ) -> None:
         self._network, self._clock, self._random = network, clock, rng
         self._options = options
-        self._cluster_id = cluster_id
+        self.cluster_id = cluster_id
+        self.on_wrong_broker: Callable[[], None] = lambda: None
+        # Only brokers pass a cluster id at the start, and they talk to brokers of Pegel.
+        self._brokers_check_identity = bool(cluster_id)
         self._open: dict[tuple[int, str], Connection] = {}
         self._opening: dict[tuple[int, str], tuple[Endpoint, asyncio.Task[Connection]]] = {}
         # By address: how long to wait before the next attempt. Removed when a connection succeeds.
@@ -130,8 +134,6 @@ class ConnectionPool:
         self._not_before: dict[tuple[str, int], float] = {}
         self._failures: dict[tuple[str, int], ConnectFailure] = {}
         self._greeting_time = 0.0  # seconds until a broker responded, on the latest connection
-        # The times of the first and the latest of a series of ``_DENIALS``.
-        self._denied: WeakKeyDictionary[Connection, tuple[float, float]] = WeakKeyDictionary()
         self._log = LimitedLog(_log, clock)
         # The ApiVersions version for brokers that reject the newest one; forgotten when connecting
         # fails.
@@ -288,8 +290,11 @@ class ConnectionPool:
                     backoff = Backoff(_RECONNECT_BACKOFF, longest, self._random)
                     self._backoffs[address] = backoff
                 self._not_before[address] = self._clock.monotonic() + backoff.next()
+                if isinstance(error, WrongBrokerError):
+                    self.on_wrong_broker()
                 raise
             self.greeted = True
+            self._brokers_check_identity |= connection.checks_identity
             _log.debug("connected to %s for %s requests", endpoint, key[1])
             if self._failures.pop(address, None) is not None:
                 self._log.info("connected to %s again", str(endpoint))
@@ -298,7 +303,7 @@ class ConnectionPool:
                 self._features_epoch = connection.features_epoch
             self._backoffs.pop(address, None)
             self._not_before.pop(address, None)
-            if connection.greeting != NEWEST_GREETING:
+            if connection.greeting < NEWEST_GREETING:
                 self._greetings[address] = connection.greeting
             self._open[key] = connection
             self.opened[key] += 1
@@ -321,7 +326,7 @@ class ConnectionPool:
             self._greeting_time = self._clock.monotonic() - began
             on_greeted()
 
-        expected = BrokerIdentity(self._cluster_id, endpoint.node_id) if self._cluster_id else None
+        is_checked = self._brokers_check_identity and self.cluster_id and endpoint.node_id >= 0
         return await Connection.open(
             self._network,
             self._clock,
@@ -332,7 +337,7 @@ class ConnectionPool:
             credentials=self._options.credentials,
             greeting=self._greetings.get((endpoint.host, endpoint.port), NEWEST_GREETING),
             on_greeted=on_response,
-            expected=expected,
+            expected=BrokerIdentity(self.cluster_id, endpoint.node_id) if is_checked else None,
         )
 
     async def reach(
@@ -407,24 +412,6 @@ class ConnectionPool:
         response = await connection.transfer(request, version=version, timeout=timeout)
         assert isinstance(response, response_type)
         return response
-
-    def on_error(self, endpoint: Endpoint, code: int, purpose: str = CONTROL) -> None:
-        """Replace a connection whose peer keeps denying that it is the leader or the coordinator.
-
-        The broker's name may have led to another broker, as when a DNS cache is out of date. Only
-        a new connection looks the name up again. The old one must be idle, so that no request
-        overtakes another.
-        """
-        connection = self._open.get((endpoint.node_id, purpose))
-        if connection is None or code not in _DENIALS:
-            return
-        now = self._clock.monotonic()
-        first, latest = self._denied.get(connection, (now, now))
-        if now - latest > _NEW_SERIES_AFTER + self._options.retry_backoff_max:
-            first = now
-        self._denied[connection] = first, now
-        if now - first >= _DENIED_MAX and not connection.in_flight:
-            self.retire(endpoint.node_id, purpose)
 
     def retire(self, node_id: int, purpose: str) -> None:
         """Send nothing more on a connection, and close it when its requests are answered."""
