@@ -76,10 +76,10 @@ class Requests:
                 raise ConnectionFailedError("the broker closed the connection")
             return response
 
-        async def ask_any(metadata, message, honest=Metadata._ask_any):
+        async def ask_any(metadata, message, honest=Metadata._ask_any, **options):
             if asyncio.current_task() is metadata._refreshing:
                 refreshes.append(message)
-            return await honest(metadata, message)
+            return await honest(metadata, message, **options)
 
         monkeypatch.setattr(Connection, "request", request)
         monkeypatch.setattr(Metadata, "_ask_any", ask_any)
