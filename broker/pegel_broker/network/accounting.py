@@ -49,6 +49,7 @@ _WAITS_FOR_OTHERS = {
     ApiKey.SYNC_GROUP,
     ApiKey.CONSUMER_GROUP_HEARTBEAT,
     ApiKey.WATCH_STATE,
+    ApiKey.DESCRIBE_EVENTS,
 }
 _EVER = float("inf")
 _FETCH, _SHARE_FETCH = int(ApiKey.FETCH), int(ApiKey.SHARE_FETCH)

@@ -12,6 +12,7 @@ import pegel_broker.node.installed  # noqa: F401 (registers all handlers)
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import RequestHeader
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.describe_events import DescribeEventsRequest
 from pegel.protocol.messages.fetch import FetchRequest, ReplicaState
 from pegel.protocol.messages.metadata import MetadataRequest
 from pegel.protocol.messages.produce import (
@@ -86,9 +87,10 @@ def test_fetches_of_followers_are_counted_separately() -> None:
     assert _classified(counted, MetadataRequest())[1] == 0.0
 
 
-def test_a_worker_that_waits_for_jobs_is_not_slow() -> None:
+@pytest.mark.parametrize("long_poll", [ShareFetchRequest, DescribeEventsRequest])
+def test_waiting_for_jobs_or_events_is_not_slow(long_poll) -> None:
     counted = _accounting()
-    stats, allowed_wait = _classified(counted, ShareFetchRequest(max_wait_ms=30_000))
+    stats, allowed_wait = _classified(counted, long_poll(max_wait_ms=30_000))
     counted.finished(_slot(stats, 0.0, 0.0, 0.0, 30.0, allowed_wait=allowed_wait), 30.5, SENDER)
     assert stats.slow == 0
 
