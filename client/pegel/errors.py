@@ -158,8 +158,13 @@ class InvalidTopicError(BrokerError):
 
 
 class AuthorizationError(BrokerError):
-    """The user is authenticated, but not authorized for this operation."""
+    """The user is authenticated, but not authorized for this operation.
 
+    Attributes:
+        resource: the name of the topic, group or transactional id; empty if it is not known.
+    """
+
+    resource = ""
     default_code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
     _lacks_unknown_right = False  # whether a right is missing that the message cannot name
 
@@ -399,6 +404,7 @@ def _denied(code: ErrorCode, what: str, text: str, needs: str, name: str) -> Aut
         command = allowing(f"{needs} {resource}", user)
         text += f"; an administrator can allow it with `{command}`"
     error = AuthorizationError(text, code)
+    error.resource = name
     error._lacks_unknown_right = lacks_right and not needs
     return error
 

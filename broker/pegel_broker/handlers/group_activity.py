@@ -96,6 +96,5 @@ def _add_positions(broker: Broker, group_id: str, topics: list[TopicActivity]) -
 
 
 def _add_wait(activity: PartitionActivity, wait: Wait | None, position: int, now_ms: int) -> None:
-    if wait is not None and (arrival := wait.arrival(position, now_ms / 1000)):
-        activity.waited_ms = max(now_ms - int(1000 * arrival.at), 0)
-        activity.saw_arrival = arrival.was_seen
+    if wait is not None and (arrived_at := wait.arrived_at(position, now_ms / 1000)) is not None:
+        activity.waited_ms = max(now_ms - int(1000 * arrived_at), 0)

@@ -291,8 +291,7 @@ class BrokerPart:
         self.maintenance.start(self.session.caught_up)
         spawn(self._link_checks.run(), "link-checks")
         spawn(self._own_address.run(), "address-check")
-        if config.http is not None:  # otherwise nobody could read the result
-            spawn(self.group_lag.run(), "group-lag")
+        spawn(self.group_lag.run(), "group-lag")
         return bound
 
     async def _listen(self, listener: ListenerConfig) -> Address:

@@ -45,6 +45,7 @@ from pegel.protocol.messages.delete_groups import DeleteGroupsRequest, DeleteGro
 from pegel.protocol.messages.describe_group_activity import (
     DescribeGroupActivityRequest,
     DescribeGroupActivityResponse,
+    TopicActivity,
 )
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel.protocol.messages.offset_delete import (
@@ -387,26 +388,26 @@ class GroupAdmin(AdminBase):
         lags = await self._lags(known, leaders, committed, seconds=seconds, wait=wait)
         # Only a partition whose oldest records are gone can have lost any.
         topics = [lag.topic for lag in lags if lag.start_offset or lag.records]
-        activity = await self._activity_if_told(group, topics, wait) if seconds and topics else None
+        activity = await self._activity_if_told(group, topics, wait) if seconds and topics else ()
         kind = None if described is None else self._group_kinds.get(described.type)
         if kind is None:
-            lags = await completed(listed(with_losses(lags, activity.topics if activity else ())))
+            lags = await completed(listed(with_losses(lags, activity)))
         else:
             lags = await self._with_progress(kind, group, lags, known, wait)
         if not seconds:
             return lags
-        return await completed(listed(with_waits(lags, activity, commits=kind is None)))
+        return await completed(listed(with_waits(lags, activity)))
 
     async def _activity_if_told(
         self, group: str, topics: Sequence[str], wait: float
-    ) -> DescribeGroupActivityResponse | None:
+    ) -> Sequence[TopicActivity]:
         try:
             response = await self._activity(group, topics, wait)
         except UnsupportedVersionError:
-            return None
+            return ()
         if response.error_code not in {ErrorCode.NONE, ErrorCode.GROUP_ID_NOT_FOUND}:
             raise broker_error(response.error_code, f"group {group!r}")
-        return response
+        return response.topics
 
     async def _with_progress(
         self,

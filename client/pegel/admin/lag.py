@@ -7,13 +7,10 @@ from dataclasses import replace
 
 from pegel.admin.types import PartitionLag
 from pegel.cluster.cluster import Cluster
-from pegel.errors import PegelError
+from pegel.errors import AuthorizationError, PegelError
 from pegel.monitoring.lag import LagClock, Readable, RecordAt, Unread, deleted_unread
 from pegel.monitoring.leaders import Leader, LeaderQuestions
-from pegel.protocol.messages.describe_group_activity import (
-    DescribeGroupActivityResponse,
-    TopicActivity,
-)
+from pegel.protocol.messages.describe_group_activity import TopicActivity
 from pegel.runtime.steps import listed
 from pegel.runtime.turns import completed
 from pegel.types import TopicPartition
@@ -33,7 +30,7 @@ async def find_unread(
     with_ages: bool,
     timeout: float,
 ) -> tuple[dict[TopicPartition, Unread], PegelError | None]:
-    """Return what is unread in each readable partition, and the first error.
+    """Return what is unread in each readable partition, and an error if there was one.
 
     If a partition cannot be read in time, all of its offsets count, and their age is unknown.
     """
@@ -53,7 +50,8 @@ async def find_unread(
     clock.note_found(await questions.next_records(searches, leaders, at_most=len(searches)))
     unread = (clock.unread(place, readable[place.partition]) for place in places)
     found = dict(zip(readable, await completed(listed(unread)), strict=True))
-    return found, errors[0] if errors else None
+    # A missing right must not hide a failure, which health takes more seriously.
+    return found, min(errors, key=lambda error: isinstance(error, AuthorizationError), default=None)
 
 
 def with_losses(
@@ -75,31 +73,16 @@ def with_losses(
 
 
 def with_waits(
-    lags: Sequence[PartitionLag], activity: DescribeGroupActivityResponse | None, *, commits: bool
+    lags: Sequence[PartitionLag], activity: Sequence[TopicActivity]
 ) -> Iterator[PartitionLag]:
-    """Add for how long the oldest unread records have waited; see ``pegel.monitoring.lag``.
-
-    If the group is of a kind that ``commits``, its offsets show since when it has stood still.
-    """
-    topics, members = (activity.topics, activity.members) if activity else ((), ())
-    told = {(t.topic_name, p.partition_index): p for t in topics for p in t.partitions}
-    # Without an offset in a partition, the group may still be busy with its other partitions.
-    elsewhere_ms = min(
-        (one.unchanged_ms for one in told.values()),
-        default=max((member.age_ms for member in members), default=-1),
-    )
+    """Add the wait of each oldest unread record that the coordinator saw arrive."""
+    told = {(t.topic_name, p.partition_index): p.waited_ms for t in activity for p in t.partitions}
 
     def waited(lag: PartitionLag) -> float | None:
+        if lag.records == 0:
+            return 0.0
+        waited_ms = told.get((lag.topic, lag.partition), -1)
         # Records that cannot be read may be markers, for which nobody waits.
-        if not lag.records or lag.error is not None:
-            return 0.0 if lag.records == 0 else None
-        one = told.get((lag.topic, lag.partition))
-        if one is not None and one.saw_arrival:
-            return one.waited_ms / 1000
-        still_ms = elsewhere_ms if one is None else one.unchanged_ms
-        bounds = [] if one is None or one.waited_ms < 0 else [one.waited_ms / 1000]
-        if commits and still_ms >= 0 and lag.seconds is not None:
-            bounds.append(min(still_ms / 1000, lag.seconds))
-        return max(bounds, default=None)
+        return waited_ms / 1000 if waited_ms >= 0 and lag.records and not lag.error else None
 
     return (replace(lag, waited=waited(lag)) for lag in lags)

@@ -381,8 +381,8 @@ class PartitionLag:
     skipped within the last hour.
 
     ``seconds`` goes by the record's timestamp, which a backfill sets far into the past. ``waited``
-    is for how long the record has been waiting at least, by the brokers' clock. It is found along
-    with ``seconds``, and is ``None`` if the brokers do not tell. ``error`` says why the record
+    is for how long the record has been waiting, by the brokers' clock. It is found along with
+    ``seconds``, and is ``None`` if no broker saw it arrive. ``error`` says why the record
     could not be read, if so.
     """
 

@@ -14,8 +14,8 @@ end offset with the current time; for an offset between two of them, the time is
 Older records have the timestamp of their batch.
 
 A timestamp tells a record's age, but not for how long it has waited: a backfill writes old
-timestamps. Alerts and diagnoses go by the wait. If nobody saw a record arrive, it has waited since
-the group reached it, by the coordinator's clock; a later timestamp only shortens that wait.
+timestamps. Alerts and diagnoses go by the wait. If nobody saw a record arrive, alerts get a lower
+bound of its wait, and diagnoses say that they only have its timestamp.
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 
 import pytest
 
-from pegel.monitoring.lag import MAX_LOOKS, Arrival, EndHistory, Unread
-from pegel_broker.coordinator.group.waits import STILL_SECONDS, Wait
+from pegel.monitoring.lag import MAX_LOOKS, EndHistory, Unread
+from pegel_broker.coordinator.group.waits import CATCHING_UP_SECONDS, Wait
 
 START, LAST_YEAR = 50_000_000.0, 1_000.0
 
@@ -33,8 +33,8 @@ def test_a_group_that_keeps_up_with_a_backfill_does_not_wait():
 def test_the_first_record_after_a_long_rest_has_just_begun_to_wait():
     watch = Watch(7, reached_at=LAST_YEAR)
     assert [watch.look(7, 7), watch.look(7, 8), watch.look(7, 8)] == [None, 5, 10]
-    assert watch.wait.arrival(7, watch.now) == Arrival(START, was_seen=True)
-    assert watch.wait.arrival(8, watch.now + 1) == Arrival(watch.now + 1, was_seen=True)
+    assert watch.wait.arrived_at(7, watch.now) == START
+    assert watch.wait.arrived_at(8, watch.now + 1) == watch.now + 1
 
 
 @pytest.mark.parametrize(("written_at", "waited"), [(LAST_YEAR, 900), (START - 100, 100)])
@@ -47,7 +47,13 @@ def test_the_wait_in_an_unwatched_backlog_is_unknown_until_the_group_stands_stil
     watch = Watch(0)
     assert [watch.look(n, 1_000) for n in range(4)] == [0, None, None, None]
     waits = [watch.look(3, 1_000) for _ in range(13)]
-    assert waits[-3:] == [None, 15 + STILL_SECONDS, 20 + STILL_SECONDS]
+    assert waits[-3:] == [None, 15 + CATCHING_UP_SECONDS, 20 + CATCHING_UP_SECONDS]
+
+
+def test_a_group_that_loses_ground_in_an_unwatched_backlog_has_waited_since_the_watch_began():
+    watch = Watch(0)
+    assert [watch.look(n, 1_000 + 10 * n) for n in range(4)] == [0, 5, 10, 15]
+    assert watch.wait.arrived_at(3, watch.now) is None
 
 
 def test_a_wait_rises_steadily_through_deletions_and_beyond_the_detailed_history():

@@ -12,7 +12,7 @@ from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import story
 from pegel.cluster.metadata import Metadata
 from pegel.cluster.network.connection import Connection
-from pegel.errors import ConnectionFailedError, PegelError, RequestTimeoutError
+from pegel.errors import ConnectionFailedError, PegelError, RequestTimeoutError, broker_error
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
@@ -209,6 +209,40 @@ def test_a_topic_that_is_deleted_meanwhile_is_no_gap():
         gaps = Gaps()
         held = told.run(reading.open_transactions(told.client, [("gone", 0), ("t", 0)], 1.0, gaps))
         assert (list(held), gaps.found) == ([("t", 0)], [])
+
+
+def test_a_denied_topic_does_not_hide_the_transactions_of_others(monkeypatch):
+    with _in_use() as told:
+        honest, gaps = told.client.admin.held_back, Gaps()
+
+        async def held_back(partitions, **options):
+            if ("secret", 0) in partitions:
+                raise broker_error(ErrorCode.TOPIC_AUTHORIZATION_FAILED, "secret-0", name="secret")
+            return await honest(partitions, **options)
+
+        monkeypatch.setattr(told.client.admin, "held_back", held_back)
+        wanted = [("secret", 0), ("t", 0)]
+        assert list(told.run(reading.open_transactions(told.client, wanted, 1.0, gaps))) == [
+            ("t", 0)
+        ]
+        assert [(one.what, one.cause) for one in gaps.found] == [("transactions", "denied")]
+
+
+def test_deleting_a_topic_that_a_group_reads_never_makes_health_unknown():
+    async def delete_meanwhile(name, delay):
+        await told.client.create_topic(name, partitions=1, replication=3)
+        await told.client.send_many(name, [b"1", b"2"])
+        await told.client.admin.alter_group_offsets("g", {(name, 0): 1})
+        reads = asyncio.ensure_future(reading.read_groups(told.client, (), 5.0, gaps))
+        await asyncio.sleep(delay)
+        await told.client.admin.delete_topic(name)
+        await reads
+
+    with story(1, Shape(settings=FEW_PARTITIONS)) as told:
+        gaps = Gaps()
+        for number in range(16):
+            told.run(delete_meanwhile(f"passing-{number}", number / 2000))
+        assert gaps.found == []
 
 
 def test_groups_beyond_the_limit_are_counted(monkeypatch):

@@ -1,13 +1,14 @@
 """Old timestamps alone do not show that a group has stopped keeping up."""
 
-import pytest
-
 from dev.simulation.cluster.story import story
+from pegel.admin.types import PartitionLag
+from pegel_broker.monitoring.metrics.group_lag import INTERVAL
 from pegel_tools.health import health
 from pegel_tools.health.diagnosis import diagnose_group, find_all_problems
+from pegel_tools.health.health import GroupState, group_problems
 from pegel_tools.health.unchecked import Gaps
 
-LONG = 8.0
+LONG = 3 * INTERVAL
 PLACE = ("t", 0)
 
 
@@ -16,53 +17,65 @@ def _backfill(told, count):
         told.run(told.client.send("t", b"old", timestamp=1_000))
 
 
-def _look(told):
-    """The simulated nodes have no metrics, so they look at the lag only when told to."""
-    for machine in told.cluster.nodes.values():
-        told.cluster.complete(machine.loop, machine.node.components().group_lag.look(), 10.0)
+def _commit(told, offset):
+    told.run(told.client.admin.alter_group_offsets("g", {PLACE: offset}))
 
 
-def _kinds(told):
-    return [problem.kind for problem in told.run(find_all_problems(told.client, 9.0))]
+def _begin(told):
+    """The group has read everything, and its coordinator has noticed the group."""
+    _commit(told, 0)
+    told.pass_time(INTERVAL + 1.0)
 
 
-@pytest.mark.parametrize("is_watched", [True, False])
-def test_only_a_group_that_leaves_old_records_unread_is_named(monkeypatch, is_watched):
+def _said(told):
+    problems = told.run(find_all_problems(told.client, 9.0))
+    return [problem.text.partition(":")[0] for problem in problems]
+
+
+def test_only_a_group_that_leaves_old_records_unread_is_named(monkeypatch):
     monkeypatch.setattr(health, "UNREAD_SECONDS", LONG)
     with story() as told:
+        _begin(told)
         for offset in range(3):
             _backfill(told, 1)
-            told.run(told.client.admin.alter_group_offsets("g", {PLACE: offset}))
+            _commit(told, offset)
             told.pass_time(LONG / 4)
-            if is_watched:
-                _look(told)
-            assert _kinds(told) == []
+            assert _said(told) == []
         told.pass_time(LONG)
-        assert _kinds(told) == ["group behind"]
+        assert _said(told) == ["group g does not keep up with t"]
 
 
 def test_the_coordinator_tells_a_rested_group_from_a_slow_one(monkeypatch):
     monkeypatch.setattr(health, "UNREAD_SECONDS", LONG)
     with story() as told:
-        told.run(told.client.admin.alter_group_offsets("g", {PLACE: 0}))
+        _begin(told)
         told.pass_time(LONG)
-        _look(told)
         _backfill(told, 5)
-        assert _kinds(told) == [], "its offset is old, but the records have just arrived"
-        _look(told)
-        told.pass_time(LONG)
-        told.run(told.client.admin.alter_group_offsets("g", {PLACE: 1}))
-        assert _kinds(told) == ["group behind"], "its offset is new, but the records have waited"
+        assert _said(told) == [], "its offset is old, but the records have just arrived"
+        told.pass_time(LONG + INTERVAL)
+        _commit(told, 1)
+        assert _said(told) == ["group g does not keep up with t"], "the records have waited"
+
+
+def test_groups_are_named_with_a_reservation_if_only_timestamps_are_known():
+    """Apache Kafka tells no waits, and no coordinator knows those from before its start."""
+    lags = [PartitionLag("t", 0, None, 0, 9, 9, 3_600.0)]
+    running, stopped = group_problems([GroupState("a", 2, lags), GroupState("b", 0, lags)])
+    begins = "has unread records in t: the oldest is 60 min old by its timestamp"
+    why = "2 members, stuck or too slow, unless it is reading a backlog"
+    assert running.text == f"group a {begins} ({why})"
+    assert stopped.text == f"group b {begins} (no consumer is running)"
+    assert running.kind == stopped.kind == "group behind"
 
 
 def test_explain_does_not_call_a_consumer_of_a_backfill_slow():
     async def explain():
         async with told.client.consumer("t", group="g", commit="manual") as consumer:
             await consumer.wait_for_assignment(20)
+            await told.client.send("t", b"old", timestamp=1_000)
             return await diagnose_group(told.client, "g", 9.0, Gaps())
 
     with story() as told:
-        _backfill(told, 3)
-        told.run(told.client.admin.alter_group_offsets("g", {PLACE: 1}))
+        _begin(told)
         _, (found,) = told.run(explain())
-        assert found.text == "nothing holds the group up; 2 records behind"
+        assert found.text == "nothing holds the group up; 1 record behind"

@@ -35,7 +35,7 @@ from pegel_tools.health.explain import (
     explain_partition,
     without_value,
 )
-from pegel_tools.health.explain_group import FRESH, Finding, explain_group
+from pegel_tools.health.explain_group import Finding, explain_group
 from pegel_tools.health.extensions import GroupDiagnosis
 from pegel_tools.health.health import is_full, loss_problems, rack_loss_problems
 from pegel_tools.health.losses import Loss
@@ -44,7 +44,7 @@ from pegel_tools.health.optional_apis import if_supported
 from pegel_tools.health.problem import Health, Problem, worst_first
 from pegel_tools.health.reading import (
     fresh_cluster,
-    note_unknown_waits,
+    note_unreadable,
     open_transactions,
     read_history,
     read_levels,
@@ -182,7 +182,7 @@ async def diagnose_group(
         gaps.read("members", asking, NO_ACTIVITY),
         open_transactions(client, behind, timeout / 3, gaps),
     )
-    note_unknown_waits(name, lags, FRESH, gaps)
+    note_unreadable(lags, gaps)
     found = (explain_group if own is None else own.explain)(group, lags, activity, held)
     if gaps.found:
         found = [one.with_reservation() for one in found]

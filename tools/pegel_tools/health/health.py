@@ -26,7 +26,7 @@ from pegel.runtime.plurals import counted, span
 from pegel.runtime.reserved_space import AUTOMATIC, reserve_of
 from pegel.types import TopicPartition
 from pegel_tools.health.damage import advice_on, reported_damage, with_repair
-from pegel_tools.health.explain_group import lost_records
+from pegel_tools.health.explain_group import lost_records, wait_of
 from pegel_tools.health.local_nodes import NOWHERE, LocalNodes
 from pegel_tools.health.losses import (
     Loss,
@@ -212,20 +212,28 @@ def group_problems(groups: Iterable[GroupState]) -> list[Problem]:
             problem = Problem(Health.HEALTHY, text, command, "group rebalancing", about)
             found.append((float("inf"), problem))
             continue
-        late = [lag for lag in state.lags if (lag.waited or 0.0) >= UNREAD_SECONDS]
+        late = [lag for lag in state.lags if wait_of(lag) >= UNREAD_SECONDS]
         if not late:
             continue
-        oldest = max(lag.waited or 0.0 for lag in late)
+        longest = max(late, key=lambda lag: (lag.waited is not None, wait_of(lag)))
+        oldest = wait_of(longest)
         topics = sorted({lag.topic for lag in late})
         why = (
             "no consumer is running"
             if not state.members
             else f"{counted(state.members, 'member')}, stuck or too slow"
         )
-        text = (
-            f"group {state.group} does not keep up with {_first(topics)}: its oldest unread record "
-            f"has waited for {oldest / 60:,.0f} min ({why})"
-        )
+        if longest.waited is not None:
+            text = (
+                f"group {state.group} does not keep up with {_first(topics)}: its oldest unread "
+                f"record has waited for {oldest / 60:,.0f} min ({why})"
+            )
+        else:
+            text = (
+                f"group {state.group} has unread records in {_first(topics)}: the oldest is "
+                f"{oldest / 60:,.0f} min old by its timestamp "
+                f"({why}{', unless it is reading a backlog' if state.members else ''})"
+            )
         about = {
             "group": state.group,
             "topics": topics,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 
 from pegel.admin.events import ClusterEvent
 from pegel.admin.levels import PartitionLevel
@@ -28,13 +29,14 @@ from pegel.errors import (
     TopicNotFoundError,
     UnsupportedFeatureError,
 )
+from pegel.protocol.errors import ErrorCode
 from pegel.types import TopicPartition
 from pegel_tools.health.addon_checks import TOPIC_CHECKS
 from pegel_tools.health.config_mismatch import Settings
 from pegel_tools.health.explain import (
     failed_replicas,
 )
-from pegel_tools.health.health import UNREAD_SECONDS, GroupState
+from pegel_tools.health.health import GroupState
 from pegel_tools.health.listings import listed_groups
 from pegel_tools.health.local_nodes import local_nodes
 from pegel_tools.health.optional_apis import if_supported, is_unsupported
@@ -44,6 +46,14 @@ from pegel_tools.health.view import newest_levels
 
 # Groups whose lag is checked; each takes a few requests.
 GROUPS_MAX = 50
+# A broker responds with these to a request that was based on outdated metadata.
+_OUTDATED = {
+    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    ErrorCode.UNKNOWN_TOPIC_ID,
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    ErrorCode.FENCED_LEADER_EPOCH,
+    ErrorCode.UNKNOWN_LEADER_EPOCH,
+}
 NO_CONTROLLER = (
     "no controller leads, so a broker that fails is not replaced, and topics, settings and locks "
     "cannot change"
@@ -141,13 +151,26 @@ async def _starts(client: AsyncClient, nodes: Iterable[int], timeout: float) -> 
 async def open_transactions(
     client: AsyncClient, partitions: Sequence[tuple[str, int]], timeout: float, gaps: Gaps
 ) -> Mapping[TopicPartition, HeldBack]:
+    admin = client.admin
+
+    async def where_allowed(wanted: Sequence[tuple[str, int]]) -> Mapping[TopicPartition, HeldBack]:
+        """A topic that this user may not read must not hide the transactions of the others."""
+        while True:
+            try:
+                return await admin.held_back(wanted, timeout=timeout)
+            except AuthorizationError as error:
+                others = [p for p in wanted if p[0] != error.resource]
+                if len(others) in {0, len(wanted)}:
+                    raise
+                gaps.add_error("transactions", error)
+                wanted = others
+
     async def ask() -> Mapping[TopicPartition, HeldBack]:
-        admin = client.admin
         try:
-            return await admin.held_back(partitions, timeout=timeout)
+            return await where_allowed(partitions)
         except TopicNotFoundError:  # a topic has been deleted since it was listed
             names = {t.name for t in await admin.list_topics(internal=True, timeout=timeout)}
-            return await admin.held_back([p for p in partitions if p[0] in names], timeout=timeout)
+            return await where_allowed([p for p in partitions if p[0] in names])
 
     held = await gaps.read("transactions", ask(), {}) if partitions else {}
     gaps.add_unjudged(held.values())
@@ -216,25 +239,27 @@ async def read_groups(
         return await admin.describe_groups(names[:GROUPS_MAX], timeout=timeout)
 
     async def state(group: GroupDescription) -> GroupState:
-        asking = admin.group_lag(group.group, seconds=True, timeout=timeout)
-        lags = await gaps.read("groups", asking, [])
-        note_unknown_waits(group.group, lags, UNREAD_SECONDS, gaps)
+        lags = await gaps.read("groups", _group_lag(client, group.group, timeout), [])
+        note_unreadable(lags, gaps)
         return GroupState(group.group, len(group.members), lags, group.state)
 
     return await asyncio.gather(*map(state, (await gaps.read("groups", describe(), {})).values()))
 
 
-def note_unknown_waits(group: str, lags: Iterable[PartitionLag], long: float, gaps: Gaps) -> None:
-    """Note the unread records that may have waited for ``long`` seconds."""
+async def _group_lag(client: AsyncClient, group: str, timeout: float) -> list[PartitionLag]:
+    """Ask a second time if a topic was deleted, or a leader has moved, between the requests."""
+    with suppress(TopicNotFoundError):
+        lags = await client.admin.group_lag(group, seconds=True, timeout=timeout)
+        if not any(lag.error is not None and lag.error.code in _OUTDATED for lag in lags):
+            return lags
+    return await client.admin.group_lag(group, seconds=True, timeout=timeout)
+
+
+def note_unreadable(lags: Iterable[PartitionLag], gaps: Gaps) -> None:
+    """Note the unread records of which nobody could tell how long they have waited."""
     for lag in lags:
         if lag.error is not None and lag.records:
             gaps.add_error("groups", lag.error)
-        elif lag.waited is None and (lag.seconds or 0.0) >= long:
-            why = (
-                f"group {group} has unread records with old timestamps in {lag.topic}, and these "
-                "brokers do not tell for how long they have waited"
-            )
-            gaps.add("groups", why, Cause.LIMIT)
 
 
 async def read_moves(client: AsyncClient, timeout: float, gaps: Gaps) -> list[Reassignment]:

@@ -326,7 +326,7 @@ group_lag_seconds = BROKER.gauge(
 group_waiting_seconds = BROKER.gauge(
     "group_waiting_seconds",
     "For how long the oldest unread record has waited, by the broker's clock; alerts use this. "
-    "Absent for topics in which the group has no offsets, and while it reads records that "
+    "Absent for topics in which the group has no offsets, and while it catches up on records that "
     "arrived before this coordinator watched. "
     "In a partition without a commit, only records that arrived while this coordinator "
     "watched count. It goes on rising when retention deletes the oldest unread record.",

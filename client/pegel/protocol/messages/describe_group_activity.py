@@ -39,8 +39,8 @@ class PartitionActivity(Struct):
     ``lost_records`` were deleted before the group had committed them. The coordinator has counted
     them up to the offset ``counted_to``, which is -1 if it does not watch this partition.
 
-    The record at the group's position has waited for at least ``waited_ms``, -1 if unknown. That is
-    its whole wait if the coordinator ``saw_arrival``.
+    The record at the group's position has waited for ``waited_ms``, which is -1 unless the
+    coordinator saw that record arrive.
     """
 
     partition_index: int = int32("0+")
@@ -48,7 +48,6 @@ class PartitionActivity(Struct):
     lost_records: int = int64("0+", tag=0)
     counted_to: int = int64("0+", -1, tag=1)
     waited_ms: int = int64("0+", -1, tag=2)
-    saw_arrival: bool = boolean("0+", tag=3)
 
 
 class TopicActivity(Struct):
