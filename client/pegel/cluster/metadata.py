@@ -6,6 +6,7 @@ The metadata is refreshed on demand, after an error or for an unknown topic, and
 from __future__ import annotations
 
 import asyncio
+import logging
 import random
 import uuid
 from collections import deque
@@ -51,12 +52,17 @@ from pegel.types import check_topic_name
 
 T = TypeVar("T")
 
+_log = logging.getLogger("pegel.cluster")
+
 _ATTEMPT_TIMEOUT = 5.0
 # On a distant link, an attempt may take this many round trips, so that it survives a lost packet.
 _ATTEMPT_ROUND_TRIPS, _ATTEMPT_TIMEOUT_MAX = 8, 15.0
 # After this many rounds in which every broker closed the connection, a client that never got a
 # response gives up.
 _SHUT_OUT_AFTER = 5
+# For this many seconds, a new client tries again if connections fail at once. A load balancer may
+# have chosen a dead broker, but a wrong address must still be reported quickly.
+_QUICK_FAILURES = 0.2
 # Minimum interval between refreshes on behalf of all callers.
 _MIN_INTERVAL = 0.02
 # Seconds for which to keep trusting a broker whose metadata does not resolve errors; an election
@@ -456,7 +462,13 @@ class Metadata:
 
     def _learn_brokers(self, response: MetadataResponse) -> None:
         self.remember(Endpoint(b.node_id, b.host, b.port) for b in response.brokers)
-        self._pool.cluster_id = response.cluster_id or ""
+        before, self._pool.cluster_id = self._pool.cluster_id, response.cluster_id or ""
+        if before and response.cluster_id and before != response.cluster_id:
+            _log.warning(
+                "cluster %s now answers in the place of cluster %s; this client goes on with it",
+                response.cluster_id,
+                before,
+            )
         self._is_rebootstrapping = False
 
     def _rebootstrap(self) -> None:
@@ -494,7 +506,16 @@ class Metadata:
     async def ask_hedged(self, ask: Callable[[Endpoint], Coroutine[None, None, T]]) -> T:
         """The first response (see ``hedge``); only for requests without effects."""
         self._pool.check_loop()
-        return await ask_hedged(self.endpoints(is_hedged=True), ask)
+        quick_until = self._clock.monotonic() + _QUICK_FAILURES
+        while True:
+            try:
+                return await ask_hedged(self.endpoints(is_hedged=True), ask)
+            except ConnectionFailedError as error:
+                is_late = self._clock.monotonic() >= quick_until
+                if is_late or error.shut_out or self._pool.greeted or self._closed:
+                    raise
+                self.trouble = error  # for a caller whose time ends first
+            await asyncio.sleep(_MIN_INTERVAL)
 
     async def _ask_one(
         self, endpoint: Endpoint, request: MetadataRequest, to_connect: float

@@ -47,6 +47,7 @@ from pegel_controller.node.obstacles import other_log, why_no_leader
 from pegel_controller.node.propagation import MetadataPropagation
 from pegel_controller.node.requests import ControllerRequests
 from pegel_controller.node.stats import ControllerStats
+from pegel_controller.node.uncalled import UncalledLeader
 from pegel_controller.node.voter_changes import VoterChanges
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.interfaces import RaftStatus
@@ -199,6 +200,7 @@ class ControllerNode:
             clock=clock,
         )
         self._probes = BrokerProbes(controller, leadership, self._server, world)
+        self._uncalled = UncalledLeader(self.raft, self._server, self.links)
         self._membership = VoterChanges(
             controller=controller,
             leadership=leadership,
@@ -257,6 +259,7 @@ class ControllerNode:
         self._closed = True
         self._leadership.close()
         await self._probes.close()
+        await self._uncalled.close()
         await self._membership.close()
         # Raft first: once the port refuses connections, the others know that this leader is gone.
         await self.raft.close()
@@ -409,6 +412,7 @@ class ControllerNode:
                 asyncio.get_running_loop().call_soon(self._bootstrap)
             self._leadership.arm()
             self._probes.on_takeover(self._dead_leader)
+            self._uncalled.check()
         elif not is_leader and self.controller.active:
             _log.info(Event("inactive_controller", term=term, leader=leader_id))
             self._leadership.lose()
@@ -513,6 +517,8 @@ class ControllerNode:
     def on_peer_closed(self, connection: RpcConnection, reason: str) -> None:
         if connection.peer_role == ROLE_CONTROLLER:
             self.links.check(connection.peer_id)
+            if not self._closed:
+                self._uncalled.check()
             self._on_suspicion()
         elif not self._closed and self._probes.on_connection_closed(
             connection.peer_id, connection.peer_host

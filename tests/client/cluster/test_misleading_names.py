@@ -72,6 +72,13 @@ async def test_a_client_gets_past_dead_brokers_behind_a_service(site, dead, firs
     assert all(transport.is_closing() for transport in network.transports)
 
 
+@pytest.mark.parametrize("call", ["list_topics", "describe_quorum", "describe_features"])
+@simulated
+async def test_a_first_call_gets_past_a_broker_that_refuses_behind_a_service(site, call):
+    async with Misleading(site, _service(REFUSED, REFUSED, "n1")).client("service") as client:
+        assert await getattr(client.admin, call)()
+
+
 @pytest.mark.parametrize("others", ["n1", REFUSED])
 @simulated
 async def test_later_attempts_do_not_keep_a_client_from_a_slow_broker(site, others):

@@ -19,6 +19,7 @@ from dev.support.tiers import quick_first
 from pegel.errors import PegelError
 from pegel.protocol.messages.describe_cluster import DescribeClusterRequest
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
+from pegel_broker.monitoring.http.views import why_not_in_sync
 from pegel_controller.rpc import hello, server
 
 
@@ -194,20 +195,79 @@ def test_a_new_controller_does_not_take_such_a_broker_for_dead_either(victim: st
         assert cluster.active_controller() != active
 
 
-@pytest.mark.parametrize("to", [OTHER_PROGRAM, UNUSED_ADDRESS, None])
-def test_the_active_controller_stays_although_the_others_cannot_call_it(to: str | None) -> None:
+def _reset_calls(told: Story, callers: set[int], n: int) -> None:
+    """Reset the connections that these nodes have opened to the controller of node ``n``."""
+    hosts = {f"n{caller}" for caller in callers}
+    for calling, called in list(told.cluster.network.connections.values()):
+        is_for_controller = calling.get_extra_info("peername")[1] == CONTROLLER_PORT
+        if calling.host in hosts and called.host == f"n{n}" and is_for_controller:
+            calling.on_reset()
+            called.on_reset()
+
+
+def test_a_follower_keeps_its_leader_although_the_leaders_name_refuses_connections() -> None:
+    with story() as told:
+        active = told.cluster.active_controller()
+        follower = min({1, 2, 3} - {active})
+        raft = told.cluster.nodes[follower].node.controller.raft
+        told.cluster.network.names.mislead([f"n{follower}"], f"n{active}", Answer(OTHER_PROGRAM))
+        _reset_calls(told, {follower}, active)
+        for _ in range(100):
+            told.pass_time(0.01)
+            assert raft.leader_id == active
+
+
+def test_the_active_controller_stays_if_the_others_connect_again() -> None:
     with story() as told:
         active = told.cluster.active_controller()
         raft = told.cluster.nodes[active].node.controller.raft
         term = raft.term
-        _mislead(told, active, Answer(to))
-        for ends in list(told.cluster.network.connections.values()):
-            role = getattr(ends[1].get_protocol(), "peer_role", "")
-            if ends[1].host == f"n{active}" and role == hello.ROLE_CONTROLLER:
-                for end in ends:
-                    end.on_reset()
-        told.pass_time(5.0)
+        _reset_calls(told, {1, 2, 3} - {active}, active)
+        told.pass_time(3.0)
         assert (told.cluster.active_controller(), raft.term) == (active, term)
+
+
+@pytest.mark.parametrize("to", [OTHER_PROGRAM, UNUSED_ADDRESS, None])
+def test_a_controller_that_nobody_can_call_hands_over_before_it_fences(to: str | None) -> None:
+    with story() as told:
+        active = told.cluster.active_controller()
+        _mislead(told, active, Answer(to))
+        _reset_calls(told, {1, 2, 3} - {active}, active)
+        for _ in range(200):
+            told.pass_time(0.02)
+            assert not any(broker.fenced for broker in told.cluster.image().brokers.values())
+        assert told.cluster.active_controller() not in {active, None}
+
+
+def test_a_new_pod_that_wins_an_election_does_not_fence_the_last_reachable_broker() -> None:
+    with story() as told:
+        active = told.cluster.active_controller()
+        replaced, other = sorted({1, 2, 3} - {active})
+        _mislead(told, replaced, Answer(UNUSED_ADDRESS))
+        _restart(told, replaced)
+        told.pass_time(3.0)
+        told.cluster.nodes[active].kill()
+        for _ in range(200):
+            told.pass_time(0.02)
+            assert not told.cluster.image().brokers[other].fenced
+        assert told.cluster.active_controller() == other
+
+
+def test_a_partition_without_a_leader_takes_no_pod_out_of_the_service() -> None:
+    with story() as told:
+        config = {"min.insync.replicas": 1}
+        told.run(told.client.create_topic("u", partitions=1, replication=3, config=config))
+        leader = told.cluster.image().partition("u", 0).leader
+        others = sorted({1, 2, 3} - {leader})
+        for n in others:
+            told.cluster.network.cut(f"n{n}", f"n{leader}", CLIENT_PORT)
+        told.run(told.client.send("u", b"only the leader has this"))
+        nodes = [told.cluster.nodes[n].node for n in others]
+        assert all("not in sync" in why_not_in_sync(node.components()) for node in nodes)
+        told.cluster.nodes[leader].kill()
+        told.pass_time(6.0)
+        assert told.cluster.image().partition("u", 0).leader == -1
+        assert [why_not_in_sync(node.components()) for node in nodes] == ["", ""]
 
 
 def test_a_killed_leader_is_still_replaced_at_once() -> None:

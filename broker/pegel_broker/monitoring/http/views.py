@@ -122,7 +122,11 @@ def _refusing_acks_all(node: NodeComponents) -> int:
 
 
 def _out_of_sync(node: NodeComponents) -> int:
-    """Replicas of this broker outside the ISR, except those that a reassignment is adding."""
+    """Replicas of this broker outside the ISR, except those that a reassignment is adding.
+
+    A partition without a leader does not count either. None of its replicas can catch up, so it
+    would take all of their pods out of a Kubernetes Service.
+    """
     if node.replicas is None:
         return 0
     own = node.config.node_id
@@ -130,6 +134,7 @@ def _out_of_sync(node: NodeComponents) -> int:
         own in state.replicas and own not in state.isr and own not in state.adding
         for topic in node.replicas.image.topics_by_name.values()
         for state in topic.partitions
+        if state.leader >= 0
     )
 
 

@@ -60,7 +60,7 @@ spec:
             - --web-certificate=/etc/kafka/secrets/node.pem
             - --web-tokens=/etc/kafka/secrets/tokens
           env:
-            - {name: PEGEL_BOOTSTRAP, value: "pegel.$namespace.svc:9092"}
+            - {name: PEGEL_BOOTSTRAP, value: "pegel-nodes.$namespace.svc:9092"}
             - {name: PEGEL_USER, value: admin}
             - {name: PEGEL_PASSWORD_FILE, value: /etc/kafka/secrets/admin.password}
             - {name: PEGEL_TLS_CA, value: /etc/kafka/secrets/authority.pem}
