@@ -54,6 +54,7 @@ class Cluster(Stage):
         self.rotten: dict[int, set[str]] = {}  # by node: the folders that ``BitRot`` has damaged
         # When a connection last broke without one of its ends being notified.
         self.half_open_at = float("-inf")
+        self.silent_names_until = float("-inf")  # some name leads to an address without a host
         self.voter_changes: list[asyncio.Task[None]] = []  # started by operators
         self.work_ends = False  # workloads finish what they are doing, and stop
         self.nodes: dict[int, NodeMachine] = {}

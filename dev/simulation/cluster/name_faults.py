@@ -32,6 +32,10 @@ def _mislead(cluster: Cluster, name: str, answer: Answer, arguments: Arguments) 
     r, names = Random(f"{arguments['choice']}-{name}"), cluster.network.names
     askers = [host for host in _hosts(cluster) if r.random() < arguments["share"]]
     names.mislead(askers, name, answer)
+    if answer.host == UNUSED_ADDRESS:
+        # An attempt to connect that begins just before the end still goes to the silent address.
+        ends = cluster.now + arguments["seconds"]
+        cluster.silent_names_until = max(cluster.silent_names_until, ends)
     later(cluster, arguments["seconds"], names.correct, name)
 
 

@@ -81,6 +81,7 @@ from dev.simulation.cluster.workload import (
 )
 from pegel.testing.delivery import Place, judge
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
+from pegel_broker.replication.follower.leader_connection import CONNECT_TIMEOUT
 from pegel_broker.replication.leader import follower_fetch
 from pegel_controller.control.crash_loops import STABLE_AFTER
 
@@ -243,7 +244,8 @@ class _Run:
                 return  # the check for a healthy cluster will report the problem
             self.advance(cluster.now + 0.05)
         slow_until = max(machine.disk.slow_until for machine in cluster.nodes.values())
-        repaired_at = max(cluster.now, cluster.half_open_at + SILENCE, slow_until)
+        connected_at = min(cluster.silent_names_until, healed_at) + CONNECT_TIMEOUT
+        repaired_at = max(cluster.now, cluster.half_open_at + SILENCE, slow_until, connected_at)
         loop, client, _ = cluster.client("writer")
         writes = [loop.start(write_one(cluster, client, number)) for number in range(PARTITIONS)]
         while not all(write.done() for write in writes):

@@ -72,7 +72,7 @@ REGRESSIONS = (
     1798741045,
     # Bugs in the simulation and its rules.
     629, 900003, 601876, 840743, 912840, 913157, 1200369, 1202083, 1202281, 1301050, 1403436,
-    1798561997, 1798590568,
+    1798561997, 1798590568, 17987890358,
 )  # fmt: skip
 ASKED = (*range(SEEDS), *(seed for seed in REGRESSIONS if seed >= SEEDS))
 CHUNKS = [ASKED[at : at + CHUNK] for at in range(0, len(ASKED), CHUNK)]
