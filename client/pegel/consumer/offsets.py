@@ -201,13 +201,18 @@ async def _commit(
         request, OffsetCommitResponse, commit_error, timeout=timeout, newest=newest
     )
     add_names(response, ids)
-    check_commit(coordinator.name, response)
+    check_commit(coordinator.name, response, is_member=who is not None)
 
 
-def check_commit(group: str, response: OffsetCommitResponse | TxnOffsetCommitResponse) -> None:
+def check_commit(
+    group: str, response: OffsetCommitResponse | TxnOffsetCommitResponse, *, is_member: bool = False
+) -> None:
     """Raises CommitFailedError or BrokerError if the group rejected any of them."""
     number = commit_error(response)
     code = to_error_code(number)
+    if is_member and code is ErrorCode.GROUP_ID_NOT_FOUND:
+        # The group was deleted while this member was away. Before version 9, brokers say this:
+        code = ErrorCode.ILLEGAL_GENERATION
     if code in _FENCED:
         raise CommitFailedError(
             f"group {group!r} took no commit: {code.message} What was read since the "

@@ -332,7 +332,7 @@ class RpcServer:
         self._forget(connection)
         if connection.peer_role:
             self._service.on_peer_closed(connection, reason)
-        else:
+        elif self._log_limit.due("no handshake") is not None:
             _log.info("dropped a connection that never sent a handshake: %s", reason)
 
     def _forget(self, connection: RpcConnection) -> None:

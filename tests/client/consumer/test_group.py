@@ -498,3 +498,13 @@ async def test_errors_of_manual_commits_during_a_rebalance_are_not_retriable(
                 await consumer.commit()
             assert caught.value.code is code
             assert not caught.value.retriable
+
+
+async def test_a_member_whose_group_has_vanished_is_told_that_its_commit_came_too_late() -> None:
+    async with connected() as (cluster, client):
+        fill(cluster, 10)
+        async with member(client, commit="manual") as consumer:
+            await consumer.next_batch()
+            cluster.script(ApiKey.OFFSET_COMMIT, ErrorCode.GROUP_ID_NOT_FOUND)
+            with pytest.raises(CommitFailedError, match="will be read again"):
+                await consumer.commit()

@@ -61,12 +61,24 @@ async def test_a_running_group_forgets_the_topic_that_it_has_dropped():
             assert await _topics(client) == {"new"}
 
 
-async def test_a_deleted_topic_is_no_error_but_an_unknown_group_is():
+async def test_several_topics_are_forgotten_together_unless_one_is_mistyped():
+    async with _two_topics() as (client, run):
+        await client.admin.alter_group_offsets(GROUP, {("old", 0): 1, ("new", 0): 5})
+        wrong = await run("delete-offsets", GROUP, "--topic", "old", "--topic", "nwe", "--execute")
+        assert (wrong.exit_code, await _topics(client)) == (1, {"old", "new"})
+        assert "no offsets in nwe; it has offsets in new and old" in wrong.output
+        done = await run("delete-offsets", GROUP, "--topic", "old", "--topic", "new", "--execute")
+        assert (done.exit_code, await _topics(client)) == (0, set())
+
+
+async def test_nothing_is_left_of_a_deleted_topic_and_an_unknown_group_is_an_error():
     async with _two_topics() as (client, run):
         await client.admin.alter_group_offsets(GROUP, {("old", 0): 1, ("new", 0): 5})
         await client.admin.delete_topic("old")
         done = await run("delete-offsets", GROUP, "--topic", "old", "--execute")
-        assert (done.exit_code, await _topics(client)) == (0, {"new"})
+        # The coordinator deletes these offsets too, and may have been first.
+        assert done.exit_code == 0 or "no offsets in old" in done.output
+        assert await _topics(client) == {"new"}
         assert (await run("delete-offsets", "typo", "--topic", "new", "--execute")).exit_code == 1
 
 

@@ -17,7 +17,7 @@ NOW = 1_000_000
 
 
 def cluster(*fenced, brokers=3):
-    found = [BrokerDescription(i, "h", 1, None, i in fenced) for i in range(1, brokers + 1)]
+    found = [BrokerDescription(i, "h", i, None, i in fenced) for i in range(1, brokers + 1)]
     return ClusterDescription("c", 1, tuple(found))
 
 

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
-from pegel.admin.types import NodeDescription
-from pegel_tools.health.node_findings import second_process_problems, set_aside_problems
+from pegel.admin.types import BrokerDescription, NodeDescription
+from pegel_tools.health.node_findings import (
+    second_process_problems,
+    set_aside_problems,
+    shared_address_problems,
+)
 from pegel_tools.health.problem import Health
 
 
@@ -21,3 +25,15 @@ def test_records_that_were_set_aside_are_named_with_the_command_that_salvages_th
     assert problem.health is Health.DEGRADED
     assert "broker 4 has set aside records of eu.orders-0 and others (6 folders)" in problem.text
     assert "pegel backup salvage PLACE '/my data/log'" in problem.command
+
+
+def test_live_brokers_that_advertise_one_address_are_named() -> None:
+    brokers = [
+        BrokerDescription(1, "a", 9092, None, fenced=False),
+        BrokerDescription(2, "b", 9092, None, fenced=False),
+        BrokerDescription(3, "b", 9092, None, fenced=False),
+        BrokerDescription(4, "a", 9092, None, fenced=True),  # broker 1 has replaced it
+    ]
+    (problem,) = shared_address_problems(brokers)
+    assert problem.health is Health.DEGRADED
+    assert problem.text == "brokers 2 and 3 advertise the same address, b:9092"

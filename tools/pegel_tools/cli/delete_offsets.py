@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 import click
@@ -20,16 +20,23 @@ if TYPE_CHECKING:
 @click.command("delete-offsets")
 @click.argument("name")
 @cluster_options
-@click.option("--topic", required=True, help="The topic that the group no longer reads.")
+@click.option(
+    "--topic",
+    "topics",
+    required=True,
+    multiple=True,
+    help="A topic that the group no longer reads; may be repeated.",
+)
 @click.option("--execute", is_flag=True, help="Delete the offsets. Without this, only show them.")
 @json_option()
 async def delete_offsets(
-    name: str, bootstrap: str, timeout: float, topic: str, execute: bool, as_json: bool
+    name: str, bootstrap: str, timeout: float, topics: tuple[str, ...], execute: bool, as_json: bool
 ) -> None:
-    """Delete a group's offsets in one topic, which ends its lag and its alerts there.
+    """Delete a group's offsets in a topic, which ends its lag and its alerts there.
 
     The members of a consumer group may go on reading other topics; those of a share group must be
-    stopped. If the group reads the topic again, it begins as a new group would.
+    stopped. If the group reads the topic again, it begins as a new group would. Exits with 1, and
+    deletes nothing, if the group has no offsets in one of the topics.
 
     \b
     pegel groups delete-offsets billing --topic refunds
@@ -37,25 +44,30 @@ async def delete_offsets(
     """
     async with connect(bootstrap, timeout) as client:
         known = await client.admin.group_offsets(name, timeout=timeout)
-        offsets = {tp: known[tp].offset for tp in sorted(known) if tp.topic == topic}
-        if not known:  # a mistyped group is an error
+        if not known:  # a mistyped group is an error of its own
             await client.admin.describe_group(name, timeout=timeout)
-        if execute and offsets:
+        _check_topics(name, topics, {tp.topic for tp in known})
+        offsets = {tp: known[tp].offset for tp in sorted(known) if tp.topic in topics}
+        if execute:
             await _delete(client.admin, name, offsets, timeout)
     if as_json:
-        rows = [{"topic": topic, "partition": n, "offset": at} for (_, n), at in offsets.items()]
+        rows = [{"topic": t, "partition": n, "offset": at} for (t, n), at in offsets.items()]
         print_json({"group": name, "executed": execute, "offsets": rows})
-    elif not offsets:
-        echo(f"group {name} has no offsets in {topic}{as_seen()}")
-        if known:
-            echo(f"it has offsets in {joined(sorted({tp.topic for tp in known}))}")
+        return
+    table = [[*tp, offset] for tp, offset in offsets.items()]
+    print_table(["topic", "partition", "offset"], table, right=(1, 2), keys=2)
+    if execute:
+        echo(f"done: deleted {counted(len(offsets), 'offset')} of group {name}")
     else:
-        table = [[*tp, offset] for tp, offset in offsets.items()]
-        print_table(["topic", "partition", "offset"], table, right=(1, 2), keys=2)
-        if execute:
-            echo(f"done: deleted {counted(len(offsets), 'offset')} of group {name}")
-        else:
-            echo("nothing was changed; add --execute to do it")
+        echo("nothing was changed; add --execute once no member subscribes to these topics")
+
+
+def _check_topics(group: str, wanted: Iterable[str], known: set[str]) -> None:
+    if missing := sorted(set(wanted) - known):
+        others = f"; it has offsets in {joined(sorted(known))}" if known else ""
+        raise click.ClickException(
+            f"group {group} has no offsets in {joined(missing)}{as_seen()}{others}"
+        )
 
 
 async def _delete(

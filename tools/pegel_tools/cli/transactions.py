@@ -171,7 +171,7 @@ async def hanging(
             }
         )
     elif not (found or unknown):
-        echo("there are no hanging transactions")
+        echo(f"there are no hanging transactions{f' in topics{as_seen()}' if as_seen() else ''}")
     elif found:
         rows = [
             [

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import shlex
+from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import PurePosixPath
 
-from pegel.admin.types import NodeDescription
-from pegel.runtime.plurals import counted, span
+from pegel.admin.types import BrokerDescription, NodeDescription
+from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.plurals import counted, joined, span
 from pegel_tools.health.problem import Health, Problem
 
 _DAY_MS = 86_400_000
@@ -28,6 +30,25 @@ def second_process_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
         )
         for node in nodes
         if node.second_process
+    ]
+
+
+def shared_address_problems(brokers: Sequence[BrokerDescription]) -> list[Problem]:
+    """Live brokers that advertise one address, which can lead to only one of them."""
+    by_address: dict[str, list[int]] = defaultdict(list)
+    for broker in brokers:
+        if not broker.fenced:
+            by_address[write_address(broker.host, broker.port)].append(broker.node_id)
+    return [
+        Problem(
+            Health.DEGRADED,
+            f"brokers {joined([str(one) for one in ids])} advertise the same address, {address}",
+            "give each broker its own address in advertised.listeners, and restart it",
+            "shared address",
+            {"brokers": ids, "address": address},
+        )
+        for address, ids in by_address.items()
+        if len(ids) > 1
     ]
 
 

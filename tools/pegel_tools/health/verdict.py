@@ -43,6 +43,7 @@ from pegel_tools.health.node_findings import (
     overload_problems,
     second_process_problems,
     set_aside_problems,
+    shared_address_problems,
 )
 from pegel_tools.health.problem import Health, Problem, document, worst, worst_first
 from pegel_tools.health.racks import shared_rack_problems
@@ -177,6 +178,7 @@ def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
     topics = without_moves(facts.topics, facts.moves)
     brokers = _brokers(facts, topics)
     found = [] if undecided is None else [undecided]
+    found += shared_address_problems(cluster.brokers)
     writes = count(topics, facts.min_insync_replicas, brokers)
     yield writes.partitions
     has_stopped = undecided is not None and writes.nothing == writes.partitions

@@ -62,11 +62,15 @@ class Endpoint(NamedTuple):
 
 
 class ConnectFailure(NamedTuple):
-    """A series of failed attempts to connect: when it began, and the last one's end and error."""
+    """A series of failed attempts to connect: when it began, and the last one's end and error.
+
+    If another broker has answered, ``missed_id`` is the one that was meant.
+    """
 
     since: float
     last: float
     reason: str
+    missed_id: int | None = None
 
 
 async def ask(
@@ -210,7 +214,8 @@ class ConnectionPool:
 
     def failure(self, endpoint: Endpoint) -> ConnectFailure | None:
         """Why the last connection attempt failed, if it did."""
-        return self._failures.get((endpoint.host, endpoint.port))
+        failure = self._failures.get((endpoint.host, endpoint.port))
+        return failure if failure and failure.missed_id in {None, endpoint.node_id} else None
 
     def _note_failure(self, endpoint: Endpoint, began: float, error: PegelError) -> None:
         if endpoint.node_id >= 0 and any(node == endpoint.node_id for node, _ in self.opened):
@@ -220,7 +225,8 @@ class ConnectionPool:
         earlier = self.failure(endpoint)
         if earlier is not None and began - earlier.last < _NEW_SERIES_AFTER:
             began = min(began, earlier.since)
-        failure = ConnectFailure(began, self._clock.monotonic(), str(error))
+        missed_id = endpoint.node_id if isinstance(error, WrongBrokerError) else None
+        failure = ConnectFailure(began, self._clock.monotonic(), str(error), missed_id)
         self._failures[endpoint.host, endpoint.port] = failure
 
     async def get(self, endpoint: Endpoint, purpose: str = CONTROL) -> Connection:

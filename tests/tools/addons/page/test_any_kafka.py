@@ -29,7 +29,7 @@ class _Kafka:
         self._leader = leader
 
     async def describe_cluster(self, **_: object) -> ClusterDescription:
-        brokers = tuple([BrokerDescription(n, "h", 9092, None, False) for n in (1, 2, 3)])
+        brokers = tuple([BrokerDescription(n, "h", 9091 + n, None, False) for n in (1, 2, 3)])
         return ClusterDescription("c", 3, brokers)
 
     async def list_topics(self, **_: object) -> list[TopicDescription]:
