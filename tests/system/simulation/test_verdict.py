@@ -328,7 +328,8 @@ def test_a_group_that_does_not_read_is_named_until_it_does(monkeypatch) -> None:
         told.pass_time(7.0 + TRUE_AFTER)
         told.write(b"2")
         assert reader.read == 1
-        assert screen.says("group g does not keep up with t.*stuck.*: pegel explain --group g")
+        # The group has never committed, so its coordinator does not know how long records wait.
+        assert screen.says("group g has unread records in t.*stuck.*: pegel explain --group g")
         reader.hangs = False
         told.pass_time(TRUE_AFTER)
         assert reader.read == 2

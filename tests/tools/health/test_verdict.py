@@ -61,7 +61,7 @@ def test_eighty_topics_with_a_lost_replica_are_one_line_with_one_cause() -> None
     topics = [topic(1, (1, 2), name=f"t{n}") for n in range(80)]
     verdict = _judge(*topics, of=cluster(3))
     dead, consequence = [problem.text for problem in verdict.problems]
-    assert dead == "broker 3 (h:1) is fenced: it is down, hung or cut off"
+    assert dead == "broker 3 (h:3) is fenced: it is down, hung or cut off"
     assert consequence == (
         "80 partitions of t0, t1 and 78 more topics are under-replicated, and one more failure "
         "stops writes (broker 3 is down)"

@@ -239,6 +239,7 @@ def group_problems(groups: Iterable[GroupState]) -> list[Problem]:
             "topics": topics,
             "minutes": round(oldest / 60),
             "members": state.members,
+            "by_timestamp": longest.waited is None,
         }
         found.append((oldest, Problem(Health.HEALTHY, text, command, "group behind", about)))
     return [problem for _, problem in sorted(found, key=lambda one: -one[0])]

@@ -140,7 +140,7 @@ export const zh = {
   "problem.overloaded": ({ broker, evidence }) => `broker ${broker} 一再拖延寫入（${evidence}）。它很忙碌，或其他 broker 也有延遲，因此不會移動 leader`,
   "problem.corrected": ({ broker, n }) => `日誌遺失了最後的紀錄，因此 broker ${broker} 修正了 ${n3(n)} 個 offset 或交易`,
   "problem.hanging transactions": ({ topic, n }) => `${topic} 有 ${n3(n)} 個沒有人會結束的交易：只讀已提交紀錄的人在等`,
-  "problem.group behind": ({ group, topics, minutes, members }) => `群組 ${group} 跟不上 ${topics[0]}：最舊的未讀紀錄已等待 ${n3(minutes)} 分鐘（${members ? `${members} 個成員，卡住或太慢` : "沒有消費者在執行"}）`,
+  "problem.group behind": ({ group, topics, minutes, members, by_timestamp }) => `群組 ${group} ${by_timestamp ? `在 ${topics[0]} 有未讀紀錄：依時間戳記，最舊的已有` : `跟不上 ${topics[0]}：最舊的未讀紀錄已等待`} ${n3(minutes)} 分鐘（${members ? `${members} 個成員，卡住或太慢` : "沒有消費者在執行"}）`,
   "problem.group lost records": ({ group, records }) => `群組 ${group} 最多遺失了 ${n3(records)} 筆紀錄：它們在讀取之前就被刪除`,
   "problem.group rebalancing": ({ group }) => `群組 ${group} 卡在重新平衡：消費者在等一個沒有重新加入的成員`,
   "problem.page outdated": "這個頁面的節點連不到現任 controller，頁面內容可能已過時",
