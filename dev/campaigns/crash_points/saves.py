@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import itertools
+from dataclasses import replace
 from random import Random
 from unittest.mock import patch
 
@@ -139,9 +140,14 @@ async def _knowledge(disk: MemoryDisk, seed: int, page_cache_lost: bool, where: 
     require(log is not None and log.offline is None, f"{where}: refused: {log and log.offline}")
     content = await read_all(log)
     times = sorted({header.max_timestamp for _, header in iter_batches(content)})
+    # The batches do not show when the broker wrote them, so only compare whether a time is known.
+    producers = {
+        producer_id: replace(one, transaction_written_ms=min(one.transaction_written_ms, 0))
+        for producer_id, one in log.producers.store.freeze().items()
+    }
     knowledge = {
         "batches": content,
-        "producers": dict(log.producers.store.freeze().items()),
+        "producers": producers,
         "aborted transactions": bytes(log.state.aborted),
         "epochs": log.epochs.entries(),
         "largest timestamps": [segment.max_timestamp for segment in log.segments],
