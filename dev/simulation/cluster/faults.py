@@ -279,7 +279,7 @@ def cut_for(
     later(cluster, duration, mend)
 
 
-def _hosts(cluster: Cluster) -> list[str]:
+def all_hosts(cluster: Cluster) -> list[str]:
     return [*(m.name for m in cluster.nodes.values()), *cluster.clients]
 
 
@@ -324,7 +324,7 @@ class CutLinks(FaultKind):
         }
 
     def apply(self, cluster: Cluster, arguments: Arguments) -> None:
-        r, hosts = Random(arguments["choice"]), _hosts(cluster)
+        r, hosts = Random(arguments["choice"]), all_hosts(cluster)
         pairs = []
         for position, source in enumerate(hosts):
             for target in hosts[position + 1 :]:
@@ -351,7 +351,7 @@ class Split(FaultKind):
 
     def apply(self, cluster: Cluster, arguments: Arguments) -> None:
         side = [find_node(cluster, arguments["node"]).name, arguments["with_client"]]
-        others = [host for host in _hosts(cluster) if host not in side]
+        others = [host for host in all_hosts(cluster) if host not in side]
         pairs = [p for a in side for b in others for p in ((a, b), (b, a))]
         cut_for(cluster, pairs, arguments["seconds"])
 
@@ -386,7 +386,7 @@ class ResetConnections(FaultKind):
     name, weight = "reset", 2.0
 
     def draw(self, r: Random, cluster: Cluster) -> Arguments:
-        hosts = _hosts(cluster)
+        hosts = all_hosts(cluster)
         return {
             "between": r.sample(hosts, 2),
             "times": r.randint(1, 6),
@@ -412,7 +412,7 @@ class SlowLink(FaultKind):
 
     def draw(self, r: Random, cluster: Cluster) -> Arguments:
         return {
-            "between": r.sample(_hosts(cluster), 2),
+            "between": r.sample(all_hosts(cluster), 2),
             "extra": seconds(r, 0.005, 1.5),
             "seconds": seconds(r, 0.5, 8.0),
         }

@@ -8,6 +8,7 @@ from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.faults import (
     Arguments,
     FaultKind,
+    all_hosts,
     fault,
     find_node,
     later,
@@ -23,14 +24,10 @@ _EVENTS = ("stop", "stop", "kill", "reset", "nothing")
 _RESETS = 12  # more than two hosts have connections
 
 
-def _hosts(cluster: Cluster) -> list[str]:
-    return [*(machine.name for machine in cluster.nodes.values()), *cluster.clients]
-
-
 def _mislead(cluster: Cluster, name: str, answer: Answer, arguments: Arguments) -> None:
     """Give ``answer`` to the share of the hosts that the fault has drawn, for its duration."""
     r, names = Random(f"{arguments['choice']}-{name}"), cluster.network.names
-    askers = [host for host in _hosts(cluster) if r.random() < arguments["share"]]
+    askers = [host for host in all_hosts(cluster) if r.random() < arguments["share"]]
     names.mislead(askers, name, answer)
     if answer.host == UNUSED_ADDRESS:
         # An attempt to connect that begins just before the end still goes to the silent address.
@@ -42,7 +39,7 @@ def _mislead(cluster: Cluster, name: str, answer: Answer, arguments: Arguments) 
 def _disturb(cluster: Cluster, machine: NodeMachine, arguments: Arguments) -> None:
     event = arguments["event"]
     if event == "reset":
-        for host in _hosts(cluster):
+        for host in all_hosts(cluster):
             for _ in range(_RESETS if host != machine.name else 0):
                 cluster.network.reset_one(machine.name, host, both=True)
     elif event != "nothing":

@@ -59,8 +59,10 @@ class Wait:
 
     def _waiting_since(self, unread: Unread, now: float) -> float | None:
         arrival = None if self._ends is None else self._ends.arrival(unread.first, now)
-        if arrival is None or arrival.was_seen:
-            return None if arrival is None else arrival.at
+        if arrival is None:
+            return None
+        if arrival.was_seen:
+            return arrival.at
         # Of a backlog from before the watch, only a lower bound of the wait is known. That bound
         # rises like the wait of a stalled group, so it must not count while a group catches up.
         if now - self._gained_at < CATCHING_UP_SECONDS:
