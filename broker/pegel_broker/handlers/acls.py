@@ -9,7 +9,6 @@ import asyncio
 import logging
 from collections.abc import Sequence
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_acls import (
     AclCreationResult,
@@ -28,6 +27,7 @@ from pegel.protocol.messages.describe_acls import (
     DescribeAclsResource,
     DescribeAclsResponse,
 )
+from pegel.protocol.schema import Message
 from pegel.runtime.log_events import Event
 from pegel.security.acl.rules import Filter, Rule, problem_of_filter
 from pegel_broker.handlers.context import Request
@@ -52,10 +52,9 @@ RULES_PER_TURN = 1_000
 MAX_LOGGED = 100
 
 
-@handles(ApiKey.DESCRIBE_ACLS)
-async def describe_acls(request: Request) -> DescribeAclsResponse:
+@handles(DescribeAclsRequest)
+async def describe_acls(request: Request[DescribeAclsRequest]) -> DescribeAclsResponse:
     message = request.message
-    assert isinstance(message, DescribeAclsRequest)
     if request.broker.authorizer is None:
         return DescribeAclsResponse(
             error_code=_DISABLED, error_message="No Authorizer is configured on the broker"
@@ -97,10 +96,9 @@ async def describe_acls(request: Request) -> DescribeAclsResponse:
     return DescribeAclsResponse(resources=list(resources.values()))
 
 
-@handles(ApiKey.CREATE_ACLS)
-async def create_acls(request: Request) -> CreateAclsResponse:
+@handles(CreateAclsRequest)
+async def create_acls(request: Request[CreateAclsRequest]) -> CreateAclsResponse:
     message = request.message
-    assert isinstance(message, CreateAclsRequest)
     wanted = [
         (
             a.resource_type,
@@ -129,10 +127,9 @@ async def create_acls(request: Request) -> CreateAclsResponse:
     )
 
 
-@handles(ApiKey.DELETE_ACLS)
-async def delete_acls(request: Request) -> DeleteAclsResponse:
+@handles(DeleteAclsRequest)
+async def delete_acls(request: Request[DeleteAclsRequest]) -> DeleteAclsResponse:
     message = request.message
-    assert isinstance(message, DeleteAclsRequest)
     if request.broker.authorizer is None:
         return _failed(message, _DISABLED, _NO_AUTHORIZER)
     wanted = tuple(
@@ -189,11 +186,13 @@ def _failed(message: DeleteAclsRequest, code: ErrorCode, text: str) -> DeleteAcl
     )
 
 
-async def _alter(request: Request, asked: AlterRightsRequest) -> AlterRightsResponse | ErrorCode:
+async def _alter(
+    request: Request[Message], asked: AlterRightsRequest
+) -> AlterRightsResponse | ErrorCode:
     return await ask(request, "alter_rights", asked, _ALTER_TIMEOUT_MS, AlterRightsResponse)
 
 
-def _tell(request: Request, event: str, changed: Sequence[RuleFields]) -> None:
+def _tell(request: Request[Message], event: str, changed: Sequence[RuleFields]) -> None:
     """Log who added or removed which ACL, one line each: there is no other record of it."""
     for rule in changed[:MAX_LOGGED]:
         text = repr(key_of(Rule(*rule)))

@@ -27,10 +27,9 @@ from pegel_broker.handlers.registry import advertised, handles
 _SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?")
 
 
-@handles(ApiKey.API_VERSIONS)
-def api_versions(request: Request) -> ApiVersionsResponse:
+@handles(ApiVersionsRequest)
+def api_versions(request: Request[ApiVersionsRequest]) -> ApiVersionsResponse:
     message = request.message
-    assert isinstance(message, ApiVersionsRequest)
     if request.version >= 3 and not _is_valid(message):
         return ApiVersionsResponse(error_code=ErrorCode.INVALID_REQUEST)
     if message.cluster_id is not None and not _is_meant(request.broker, message):

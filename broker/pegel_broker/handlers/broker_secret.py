@@ -13,6 +13,7 @@ from __future__ import annotations
 import logging
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.schema import Message
 from pegel.runtime.log_events import Event
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import without_holding_up
@@ -28,7 +29,7 @@ OVERLAP_MS = 60_000
 STEP_TIMEOUT = 30.0
 
 
-async def renew_secret(request: Request) -> tuple[int, str]:
+async def renew_secret(request: Request[Message]) -> tuple[int, str]:
     """Rotate the inter-broker secret; return the error code and message."""
     broker = request.broker
     image = broker.image

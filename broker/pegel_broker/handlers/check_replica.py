@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.check_replica import CheckReplicaRequest, CheckReplicaResponse
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
 
 
-@handles(ApiKey.CHECK_REPLICA)
-def check_replica(request: Request) -> CheckReplicaResponse:
+@handles(CheckReplicaRequest)
+def check_replica(request: Request[CheckReplicaRequest]) -> CheckReplicaResponse:
     message, replicas = request.message, request.broker.replicas
-    assert isinstance(message, CheckReplicaRequest)
     replica = replicas.replica(message.topic, message.partition)
     if replica is None:
         error = replicas.missing_replica_error(message.topic, message.partition)

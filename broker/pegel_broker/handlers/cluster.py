@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_cluster import (
     DescribeClusterBroker,
@@ -22,10 +21,9 @@ BROKERS = 1
 CONTROLLERS = 2
 
 
-@handles(ApiKey.DESCRIBE_CLUSTER)
-def describe_cluster(request: Request) -> DescribeClusterResponse:
+@handles(DescribeClusterRequest)
+def describe_cluster(request: Request[DescribeClusterRequest]) -> DescribeClusterResponse:
     message, broker = request.message, request.broker
-    assert isinstance(message, DescribeClusterRequest)
     if message.endpoint_type != BROKERS:
         controllers = message.endpoint_type == CONTROLLERS
         return DescribeClusterResponse(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_config_resources import (
     ConfigResource,
@@ -20,11 +19,12 @@ BROKER_LOGGER = 8
 KINDS = (RESOURCE_TOPIC, RESOURCE_BROKER, BROKER_LOGGER, CLIENT_METRICS, RESOURCE_GROUP)
 
 
-@handles(ApiKey.LIST_CONFIG_RESOURCES)
-def list_config_resources(request: Request) -> ListConfigResourcesResponse:
+@handles(ListConfigResourcesRequest)
+def list_config_resources(
+    request: Request[ListConfigResourcesRequest],
+) -> ListConfigResourcesResponse:
     """Version 0 requests client metrics; from version 1 on, an empty list means all types."""
     message = request.message
-    assert isinstance(message, ListConfigResourcesRequest)
     wanted = dict.fromkeys(message.resource_types) or dict.fromkeys(KINDS)
     if request.version == 0:
         wanted = {CLIENT_METRICS: None}

@@ -7,7 +7,6 @@ import logging
 from collections.abc import Callable, Sequence
 from typing import TypeVar
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_configs as full
 from pegel.protocol.messages import incremental_alter_configs as incremental
@@ -19,6 +18,7 @@ from pegel.protocol.messages.describe_configs import (
     DescribeConfigsResult,
     DescribeConfigsSynonym,
 )
+from pegel.protocol.schema import Message
 from pegel_broker.handlers import loggers
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.forwarding import ask
@@ -56,11 +56,10 @@ RESOURCES_PER_TURN = 20
 # -- describe
 
 
-@handles(ApiKey.DESCRIBE_CONFIGS)
-async def describe_configs(request: Request) -> DescribeConfigsResponse:
+@handles(DescribeConfigsRequest)
+async def describe_configs(request: Request[DescribeConfigsRequest]) -> DescribeConfigsResponse:
     """Duplicate requests for a resource are answered only once."""
     message = request.message
-    assert isinstance(message, DescribeConfigsRequest)
     wanted = {
         (r.resource_type, r.resource_name, tuple(r.configuration_keys or ())): r
         for r in message.resources
@@ -153,7 +152,7 @@ def _entry(
 
 
 async def _alter(
-    request: Request,
+    request: Request[Message],
     wanted: Sequence[m.ConfigResource],
     response: Callable[..., T],
     *,
@@ -192,7 +191,7 @@ async def _alter(
 
 
 async def _ask_controller(
-    request: Request, asked: m.AlterConfigsRequest
+    request: Request[Message], asked: m.AlterConfigsRequest
 ) -> Sequence[m.ConfigResourceResult]:
     if not asked.resources:
         return ()
@@ -229,12 +228,11 @@ def _tell_idle(
                 _log.info("%s is accepted, but has no effect: %s", key.name, key.why)
 
 
-@handles(ApiKey.INCREMENTAL_ALTER_CONFIGS)
+@handles(incremental.IncrementalAlterConfigsRequest)
 async def incremental_alter_configs(
-    request: Request,
+    request: Request[incremental.IncrementalAlterConfigsRequest],
 ) -> incremental.IncrementalAlterConfigsResponse:
     message = request.message
-    assert isinstance(message, incremental.IncrementalAlterConfigsRequest)
     resources = [
         m.ConfigResource(
             r.resource_type,
@@ -254,11 +252,10 @@ async def incremental_alter_configs(
     )
 
 
-@handles(ApiKey.ALTER_CONFIGS)
-async def alter_configs(request: Request) -> full.AlterConfigsResponse:
+@handles(full.AlterConfigsRequest)
+async def alter_configs(request: Request[full.AlterConfigsRequest]) -> full.AlterConfigsResponse:
     """The older API, which replaces all configs of a resource."""
     message = request.message
-    assert isinstance(message, full.AlterConfigsRequest)
     resources = [
         m.ConfigResource(
             r.resource_type,

@@ -13,7 +13,7 @@ from collections.abc import Awaitable
 from pegel.errors import ConnectionFailedError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.schema import Message
-from pegel_broker.handlers.context import Answer, Handler, Request
+from pegel_broker.handlers.context import Answer, Handler, M, Request
 
 # The APIs whose responses come from the state of a coordinator.
 COORDINATOR_APIS = frozenset(
@@ -58,10 +58,10 @@ class UnconfirmedError(ConnectionFailedError):
     """
 
 
-def confirmed(handler: Handler) -> Handler:
+def confirmed(handler: Handler[M]) -> Handler[M]:
     """``handler``, with responses that wait for a confirmation while there is no lease."""
 
-    def answer(request: Request) -> Answer:
+    def answer(request: Request[M]) -> Answer:
         confirmation = request.broker.replicas.authority.confirmation()
         found = handler(request)
         if confirmation is None or found is None:

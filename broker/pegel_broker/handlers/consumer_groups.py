@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from uuid import UUID
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.consumer_group_describe import (
     Assignment,
@@ -40,10 +39,9 @@ NOT_OFFERED = (
 _CLASSIC_MEMBER, _CONSUMER_MEMBER = 0, 1
 
 
-@handles(ApiKey.CONSUMER_GROUP_HEARTBEAT)
-def heartbeat(request: Request) -> Answer:
+@handles(ConsumerGroupHeartbeatRequest)
+def heartbeat(request: Request[ConsumerGroupHeartbeatRequest]) -> Answer:
     message, broker = request.message, request.broker
-    assert isinstance(message, ConsumerGroupHeartbeatRequest)
     if not consumer_groups_offered(broker.image):
         return ConsumerGroupHeartbeatResponse(
             error_code=ErrorCode.UNSUPPORTED_VERSION, error_message=NOT_OFFERED
@@ -66,7 +64,7 @@ def _heartbeat_response(
     return reply
 
 
-def _may_describe(request: Request) -> Callable[[str], bool]:
+def _may_describe(request: Request[Message]) -> Callable[[str], bool]:
     """Regular expressions do not reveal topics that the client may not see."""
     authorizer = request.broker.authorizer
     if authorizer is None:
@@ -77,12 +75,11 @@ def _may_describe(request: Request) -> Callable[[str], bool]:
     )
 
 
-@handles(ApiKey.CONSUMER_GROUP_DESCRIBE)
+@handles(ConsumerGroupDescribeRequest)
 @stepwise
-def describe(request: Request) -> Steps[Message]:
+def describe(request: Request[ConsumerGroupDescribeRequest]) -> Steps[Message]:
     """Tools try this first, and DescribeGroups for groups that it does not find."""
     message, broker = request.message, request.broker
-    assert isinstance(message, ConsumerGroupDescribeRequest)
     offered = consumer_groups_offered(broker.image)
     operations = OPERATIONS_NOT_ASKED
     if message.include_authorized_operations:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping, Sequence
 from dataclasses import InitVar, dataclass, field
-from typing import Any, NamedTuple, Protocol, TypeVar, cast
+from typing import Any, Generic, Protocol, TypeVar, cast
 
 from pegel.protocol.schema import Message
 from pegel.runtime import World
@@ -38,6 +38,8 @@ LISTED_AFTER_FENCED = 5.0
 FAILOVER_SECONDS = 0.5
 
 Service = TypeVar("Service", bound=BrokerService)
+M = TypeVar("M", bound=Message)
+M_co = TypeVar("M_co", bound=Message, covariant=True)
 
 
 class Controllers(Protocol):
@@ -183,7 +185,8 @@ class Broker:
                 yield broker_id, state
 
 
-class Request(NamedTuple):
+@dataclass(slots=True)
+class Request(Generic[M_co]):
     """One decoded request. ``version`` determines what the response can contain.
 
     ``peer`` is the client's host:port. ``session`` is None if the listener does not use SASL;
@@ -191,7 +194,7 @@ class Request(NamedTuple):
     """
 
     broker: Broker
-    message: Message
+    message: M_co
     version: int
     client_id: str | None
     peer: str
@@ -236,4 +239,4 @@ class Request(NamedTuple):
 
 
 Answer = Message | None | asyncio.Future[Message] | Awaitable[Message]
-Handler = Callable[[Request], Answer]
+Handler = Callable[[Request[M]], Answer]

@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_delegation_token import (
     CreateDelegationTokenRequest,
     CreateDelegationTokenResponse,
 )
-from pegel.protocol.messages.describe_delegation_token import DescribeDelegationTokenResponse
-from pegel.protocol.messages.expire_delegation_token import ExpireDelegationTokenResponse
-from pegel.protocol.messages.renew_delegation_token import RenewDelegationTokenResponse
+from pegel.protocol.messages.describe_delegation_token import (
+    DescribeDelegationTokenRequest,
+    DescribeDelegationTokenResponse,
+)
+from pegel.protocol.messages.expire_delegation_token import (
+    ExpireDelegationTokenRequest,
+    ExpireDelegationTokenResponse,
+)
+from pegel.protocol.messages.renew_delegation_token import (
+    RenewDelegationTokenRequest,
+    RenewDelegationTokenResponse,
+)
+from pegel.protocol.schema import Message
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
 
@@ -18,17 +27,16 @@ _PRINCIPAL_TYPE = "User"
 _NOBODY = "ANONYMOUS"
 
 
-def _refusal(request: Request) -> ErrorCode:
+def _refusal(request: Request[Message]) -> ErrorCode:
     """A token represents its requester, so the client must have authenticated first."""
     if request.session is None:
         return ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED
     return ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED
 
 
-@handles(ApiKey.CREATE_DELEGATION_TOKEN)
-def create_token(request: Request) -> CreateDelegationTokenResponse:
+@handles(CreateDelegationTokenRequest)
+def create_token(request: Request[CreateDelegationTokenRequest]) -> CreateDelegationTokenResponse:
     message, session = request.message, request.session
-    assert isinstance(message, CreateDelegationTokenRequest)
     user = (None if session is None else session.user) or _NOBODY
     return CreateDelegationTokenResponse(
         error_code=_refusal(request),
@@ -42,16 +50,18 @@ def create_token(request: Request) -> CreateDelegationTokenResponse:
     )
 
 
-@handles(ApiKey.RENEW_DELEGATION_TOKEN)
-def renew_token(request: Request) -> RenewDelegationTokenResponse:
+@handles(RenewDelegationTokenRequest)
+def renew_token(request: Request[RenewDelegationTokenRequest]) -> RenewDelegationTokenResponse:
     return RenewDelegationTokenResponse(error_code=_refusal(request), expiry_timestamp_ms=-1)
 
 
-@handles(ApiKey.EXPIRE_DELEGATION_TOKEN)
-def expire_token(request: Request) -> ExpireDelegationTokenResponse:
+@handles(ExpireDelegationTokenRequest)
+def expire_token(request: Request[ExpireDelegationTokenRequest]) -> ExpireDelegationTokenResponse:
     return ExpireDelegationTokenResponse(error_code=_refusal(request), expiry_timestamp_ms=-1)
 
 
-@handles(ApiKey.DESCRIBE_DELEGATION_TOKEN)
-def describe_tokens(request: Request) -> DescribeDelegationTokenResponse:
+@handles(DescribeDelegationTokenRequest)
+def describe_tokens(
+    request: Request[DescribeDelegationTokenRequest],
+) -> DescribeDelegationTokenResponse:
     return DescribeDelegationTokenResponse(error_code=_refusal(request))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.delete_records import (
     DeleteRecordsPartitionResult,
     DeleteRecordsRequest,
@@ -16,11 +15,10 @@ from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.turns import WRITES_PER_TURN
 
 
-@handles(ApiKey.DELETE_RECORDS)
-async def delete_records(request: Request) -> DeleteRecordsResponse:
+@handles(DeleteRecordsRequest)
+async def delete_records(request: Request[DeleteRecordsRequest]) -> DeleteRecordsResponse:
     """One result per partition; ``low_watermark`` is -1 if it failed."""
     message, replicas = request.message, request.broker.replicas
-    assert isinstance(message, DeleteRecordsRequest)
     # If a partition is listed twice, the last offset applies, as its records can only be deleted
     # once.
     wanted: dict[str, dict[int, int]] = {}

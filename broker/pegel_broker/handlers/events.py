@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_events import (
     DescribedEvent,
@@ -19,10 +18,9 @@ WAIT_MS_MAX = 30_000
 FORWARD_TIMEOUT = 5.0
 
 
-@handles(ApiKey.DESCRIBE_EVENTS)
-async def describe_events(request: Request) -> DescribeEventsResponse:
+@handles(DescribeEventsRequest)
+async def describe_events(request: Request[DescribeEventsRequest]) -> DescribeEventsResponse:
     message, broker = request.message, request.broker
-    assert isinstance(message, DescribeEventsRequest)
     wait_ms = min(max(message.max_wait_ms, 0), WAIT_MS_MAX)
     asked = m.EventsRequest(message.after, message.topic, message.partition, message.limit, wait_ms)
     try:

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.api_versions import FinalizedFeatureKey, SupportedFeatureKey
 from pegel.protocol.messages.update_features import (
@@ -66,11 +65,10 @@ def finalized(broker: Broker) -> list[FinalizedFeatureKey]:
     ]
 
 
-@handles(ApiKey.UPDATE_FEATURES)
-async def update_features(request: Request) -> UpdateFeaturesResponse:
+@handles(UpdateFeaturesRequest)
+async def update_features(request: Request[UpdateFeaturesRequest]) -> UpdateFeaturesResponse:
     """All updates are applied or none; setting the current level is not an error."""
     message = request.message
-    assert isinstance(message, UpdateFeaturesRequest)
     changeable = {name for name, _ in request.broker.supported_features}
     for update in message.feature_updates:
         if update.feature not in changeable:

@@ -12,13 +12,13 @@ from functools import partial
 from itertools import groupby
 from operator import attrgetter
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import (
     FetchRequest,
     FetchResponse,
     NodeEndpoint,
 )
+from pegel.protocol.schema import Message
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.fetched_topics import FetchedTopics
@@ -33,10 +33,9 @@ _REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 _TOPIC = attrgetter("topic", "topic_id")
 
 
-@handles(ApiKey.FETCH)
-def fetch(request: Request) -> Answer:
+@handles(FetchRequest)
+def fetch(request: Request[FetchRequest]) -> Answer:
     message, broker, version = request.message, request.broker, request.version
-    assert isinstance(message, FetchRequest)
     replica_id = message.replica_state.replica_id if version >= 15 else message.replica_id
     follower = replica_id >= 0
     if follower and not request.is_for_brokers:
@@ -104,7 +103,7 @@ def _min_bytes(requested: int, max_bytes: int, *, follower: bool) -> int:
 
 
 def _readable(
-    request: Request, authorizer: BrokerAuthorizer, items: Sequence[FetchItem]
+    request: Request[Message], authorizer: BrokerAuthorizer, items: Sequence[FetchItem]
 ) -> tuple[Sequence[FetchItem], Sequence[FetchItem]]:
     """What a consumer is authorized to read, and the rest."""
     who, address, topics = request.principal, request.address, request.broker.image.topics_by_id
@@ -125,7 +124,7 @@ def _readable(
 
 
 def _still_readable(
-    request: Request,
+    request: Request[Message],
     authorizer: BrokerAuthorizer,
     items: Sequence[FetchItem],
     results: Sequence[PartitionFetchResult],
@@ -139,7 +138,7 @@ def _still_readable(
 
 
 def _response(
-    request: Request, plan: FetchPlan, resolved: SessionRequest, found: Found
+    request: Request[Message], plan: FetchPlan, resolved: SessionRequest, found: Found
 ) -> FetchResponse:
     replicas, follower = request.broker.replicas, plan.replica_id >= 0
     leaders: set[int] = set()

@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import logging
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.find_coordinator import (
     Coordinator,
@@ -34,10 +33,9 @@ MAX_KEYS = 10_000
 NO_TRANSACTIONS = "transactions are available once all brokers run a release that supports them"
 
 
-@handles(ApiKey.FIND_COORDINATOR)
-def find_coordinator(request: Request) -> Answer:
+@handles(FindCoordinatorRequest)
+def find_coordinator(request: Request[FindCoordinatorRequest]) -> Answer:
     message, broker = request.message, request.broker
-    assert isinstance(message, FindCoordinatorRequest)
     kind = FOR_CLIENTS.get(message.key_type)
     if kind is TRANSACTIONS and not transactions_offered(broker.image):
         kind = None
@@ -47,7 +45,7 @@ def find_coordinator(request: Request) -> Answer:
 
 
 async def _create_then_respond(
-    request: Request, message: FindCoordinatorRequest, kind: CoordinatorKind
+    request: Request[Message], message: FindCoordinatorRequest, kind: CoordinatorKind
 ) -> Message:
     await ensure_topic(request.broker, kind.topic)
     return await completed(_respond(request, message, kind))
@@ -80,7 +78,7 @@ async def _create(broker: Broker, name: str) -> None:
 
 
 def _respond(
-    request: Request, message: FindCoordinatorRequest, kind: CoordinatorKind | None
+    request: Request[Message], message: FindCoordinatorRequest, kind: CoordinatorKind | None
 ) -> Steps[Message]:
     if request.version < 4:
         found = _find(request, message, kind, message.key)
@@ -97,7 +95,10 @@ def _respond(
 
 
 def _find(
-    request: Request, message: FindCoordinatorRequest, kind: CoordinatorKind | None, key: str
+    request: Request[Message],
+    message: FindCoordinatorRequest,
+    kind: CoordinatorKind | None,
+    key: str,
 ) -> Coordinator:
     broker = request.broker
     if kind is None and message.key_type == TRANSACTIONS.key_type:

@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.schema import Message
 from pegel.runtime.timeouts import expire_in
 from pegel_broker.handlers.context import Request
 from pegel_controller.metadata.wire import Wire
@@ -44,7 +45,7 @@ class ControllerMissingError(ControllerUnavailableError):
         super().__init__("no controller is active")
 
 
-async def without_holding_up(request: Request, work: Awaitable[T]) -> T:
+async def without_holding_up(request: Request[Message], work: Awaitable[T]) -> T:
     """Return the result of ``work``, which needs the active controller.
 
     Raises:
@@ -76,7 +77,7 @@ async def without_holding_up(request: Request, work: Awaitable[T]) -> T:
 
 
 async def ask(
-    request: Request,
+    request: Request[Message],
     method: str,
     asked: Wire,
     timeout_ms: int,

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_group_activity import (
     DescribeGroupActivityRequest,
@@ -24,11 +23,10 @@ from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.turns import stepwise
 
 
-@handles(ApiKey.DESCRIBE_GROUP_ACTIVITY)
+@handles(DescribeGroupActivityRequest)
 @stepwise
-def describe(request: Request) -> Steps[Message]:
+def describe(request: Request[DescribeGroupActivityRequest]) -> Steps[Message]:
     message, broker = request.message, request.broker
-    assert isinstance(message, DescribeGroupActivityRequest)
     group_id, coordinators = message.group_id, broker.coordinators
     partition = coordinators.group_partition(group_id)
     error = coordinators.groups.check(partition)

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Sequence
 from typing import Any
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.fixed_texts import other_group_type_text
 from pegel.protocol.messages.delete_groups import (
@@ -39,14 +38,13 @@ LISTED_PER_TURN = 1_000
 DELETED_AT_ONCE = 1_000
 
 
-@handles(ApiKey.LIST_GROUPS)
-async def list_groups(request: Request) -> ListGroupsResponse:
+@handles(ListGroupsRequest)
+async def list_groups(request: Request[ListGroupsRequest]) -> ListGroupsResponse:
     """The groups that this broker coordinates. Filters ignore case but match whole words.
 
     While a partition is being loaded, the list would be incomplete: COORDINATOR_LOAD_IN_PROGRESS.
     """
     message, coordinators = request.message, request.broker.coordinators
-    assert isinstance(message, ListGroupsRequest)
     states = {state.lower() for state in message.states_filter}
     types = {kind.lower() for kind in message.types_filter}
     error = ErrorCode.NONE
@@ -84,12 +82,11 @@ def _listed(group: Group) -> ListedGroup:
     )
 
 
-@handles(ApiKey.DESCRIBE_GROUPS)
+@handles(DescribeGroupsRequest)
 @stepwise
-def describe_groups(request: Request) -> Steps[Message]:
+def describe_groups(request: Request[DescribeGroupsRequest]) -> Steps[Message]:
     """A missing group is described as dead, and from version 6 on also has an error."""
     message, broker = request.message, request.broker
-    assert isinstance(message, DescribeGroupsRequest)
     operations = OPERATIONS_NOT_ASKED
     if message.include_authorized_operations:
         operations = ALL_GROUP_OPERATIONS
@@ -144,11 +141,10 @@ def _why_not_described(group_id: str, group: Group | None) -> str:
     return other_group_type_text(group_id, "classic")
 
 
-@handles(ApiKey.DELETE_GROUPS)
-async def delete_groups(request: Request) -> DeleteGroupsResponse:
+@handles(DeleteGroupsRequest)
+async def delete_groups(request: Request[DeleteGroupsRequest]) -> DeleteGroupsResponse:
     """Groups are deleted independently: one that cannot be deleted does not affect the others."""
     message, broker = request.message, request.broker
-    assert isinstance(message, DeleteGroupsRequest)
     names = list(dict.fromkeys(message.groups_names))
     by_addons = {group_id: await delete_addon_group(broker, group_id) for group_id in names}
     found: list[asyncio.Future[Any] | ErrorCode] = []

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.fixed_texts import other_group_type_text
 from pegel.protocol.messages.heartbeat import HeartbeatRequest, HeartbeatResponse
@@ -18,6 +17,7 @@ from pegel.protocol.messages.leave_group import (
     MemberResponse,
 )
 from pegel.protocol.messages.sync_group import SyncGroupRequest, SyncGroupResponse
+from pegel.protocol.schema import Message
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.classic.states import join_refused
 from pegel_broker.coordinator.group.modern.group import ModernGroup
@@ -79,15 +79,14 @@ def group_response(broker: Broker, group_id: str, operation: Operation, respond:
     return coordinator_response(coordinators.groups, partition, operation, respond)
 
 
-def caller_of(request: Request) -> Caller:
+def caller_of(request: Request[Message]) -> Caller:
     host = request.peer.rpartition(":")[0]
     return Caller(request.client_id or "", f"/{host}", request.version)
 
 
-@handles(ApiKey.JOIN_GROUP)
-def join_group(request: Request) -> Answer:
+@handles(JoinGroupRequest)
+def join_group(request: Request[JoinGroupRequest]) -> Answer:
     message = request.message
-    assert isinstance(message, JoinGroupRequest)
     request.broker.member_connections.heard(message.group_id, message.member_id, request.peer)
     caller = caller_of(request)
     found = ask_members(
@@ -98,10 +97,9 @@ def join_group(request: Request) -> Answer:
     return found
 
 
-@handles(ApiKey.SYNC_GROUP)
-def sync_group(request: Request) -> Answer:
+@handles(SyncGroupRequest)
+def sync_group(request: Request[SyncGroupRequest]) -> Answer:
     message = request.message
-    assert isinstance(message, SyncGroupRequest)
     request.broker.member_connections.heard(message.group_id, message.member_id, request.peer)
     if request.version >= NAMES_PROTOCOL_FROM and None in {
         message.protocol_type,
@@ -119,10 +117,9 @@ def sync_group(request: Request) -> Answer:
     return SyncGroupResponse(error_code=found) if isinstance(found, ErrorCode) else found
 
 
-@handles(ApiKey.HEARTBEAT)
-def heartbeat(request: Request) -> Answer:
+@handles(HeartbeatRequest)
+def heartbeat(request: Request[HeartbeatRequest]) -> Answer:
     message = request.message
-    assert isinstance(message, HeartbeatRequest)
     request.broker.member_connections.heard(message.group_id, message.member_id, request.peer)
     if not message.group_id:
         return HeartbeatResponse(error_code=ErrorCode.INVALID_GROUP_ID)
@@ -142,11 +139,10 @@ def _heartbeat_response(error: ErrorCode) -> HeartbeatResponse:
     return HeartbeatResponse(error_code=error)
 
 
-@handles(ApiKey.LEAVE_GROUP)
-def leave_group(request: Request) -> Answer:
+@handles(LeaveGroupRequest)
+def leave_group(request: Request[LeaveGroupRequest]) -> Answer:
     """Before version 3, a single member leaves, and its error is the response's."""
     message = request.message
-    assert isinstance(message, LeaveGroupRequest)
     leaving = message.members
     if request.version < 3:
         leaving = [MemberIdentity(member_id=message.member_id)]

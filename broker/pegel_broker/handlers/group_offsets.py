@@ -13,7 +13,6 @@ from operator import itemgetter
 from typing import TypeVar
 from uuid import UUID
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_commit import (
     OffsetCommitRequest,
@@ -65,14 +64,13 @@ _STABLE = ErrorCode.NONE
 _NOTHING = CommittedOffset(-1, -1, "", -1, -1, UUID(int=0))
 
 
-@handles(ApiKey.OFFSET_COMMIT)
-def offset_commit(request: Request) -> Answer:
+@handles(OffsetCommitRequest)
+def offset_commit(request: Request[OffsetCommitRequest]) -> Answer:
     return in_order(request, _commit(request))
 
 
-def _commit(request: Request) -> Steps[Answer]:
+def _commit(request: Request[OffsetCommitRequest]) -> Steps[Answer]:
     message, broker = request.message, request.broker
-    assert isinstance(message, OffsetCommitRequest)
     offsets, unknown = yield from known_offsets(
         broker,
         message.topics,
@@ -166,8 +164,8 @@ def _committed(
 # -- OffsetFetch
 
 
-@handles(ApiKey.OFFSET_FETCH)
-def offset_fetch(request: Request) -> Answer:
+@handles(OffsetFetchRequest)
+def offset_fetch(request: Request[OffsetFetchRequest]) -> Answer:
     """Version 8 allows several groups per request.
 
     With ``require_stable`` (KIP-447), waits for commits in progress, so that a member does not
@@ -175,7 +173,6 @@ def offset_fetch(request: Request) -> Answer:
     them, the client has to retry.
     """
     message, broker = request.message, request.broker
-    assert isinstance(message, OffsetFetchRequest)
     if request.version >= _BY_ID:
         for group in message.groups:  # before any wait: rights were checked with this metadata
             _name(broker, group.topics or ())
@@ -192,7 +189,7 @@ def offset_fetch(request: Request) -> Answer:
 
 
 async def _fetch_settled(
-    request: Request, message: OffsetFetchRequest, partitions: Sequence[int]
+    request: Request[Message], message: OffsetFetchRequest, partitions: Sequence[int]
 ) -> Message:
     groups = request.broker.coordinators.groups
     errors = await asyncio.gather(*(groups.settle(partition) for partition in partitions))
@@ -201,7 +198,7 @@ async def _fetch_settled(
 
 
 def _fetched(
-    request: Request, message: OffsetFetchRequest, unsettled: frozenset[int]
+    request: Request[Message], message: OffsetFetchRequest, unsettled: frozenset[int]
 ) -> Steps[Message]:
     """``unsettled``: partitions of ``__consumer_offsets`` whose latest offsets are unknown."""
     broker = request.broker
@@ -360,11 +357,10 @@ def _offsets(
 # -- OffsetDelete
 
 
-@handles(ApiKey.OFFSET_DELETE)
-def offset_delete(request: Request) -> Answer:
+@handles(OffsetDeleteRequest)
+def offset_delete(request: Request[OffsetDeleteRequest]) -> Answer:
     """Rejected for topics that members of the group subscribe to."""
     message, broker = request.message, request.broker
-    assert isinstance(message, OffsetDeleteRequest)
     known: list[PartitionKey] = []
     errors: dict[PartitionKey, ErrorCode] = {}
     for topic in message.topics:

@@ -6,7 +6,6 @@ import asyncio
 from itertools import groupby
 from operator import attrgetter
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.describe_levels import DescribeLevelsRequest, DescribeLevelsResponse
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
@@ -17,9 +16,8 @@ from pegel_broker.replication.partition.replica import LocalReplica
 _SLICE = 250
 
 
-@handles(ApiKey.DESCRIBE_LEVELS)
-async def describe_levels(request: Request) -> DescribeLevelsResponse:
-    assert isinstance(request.message, DescribeLevelsRequest)
+@handles(DescribeLevelsRequest)
+async def describe_levels(request: Request[DescribeLevelsRequest]) -> DescribeLevelsResponse:
     found = DescribeLevelsResponse()
     replicas = request.broker.replicas
     local_replicas = replicas.unsorted()

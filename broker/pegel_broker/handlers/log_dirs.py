@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_replica_log_dirs import (
     AlterReplicaLogDirPartitionResult,
@@ -23,11 +22,10 @@ from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 
 
-@handles(ApiKey.DESCRIBE_LOG_DIRS)
-async def describe_log_dirs(request: Request) -> DescribeLogDirsResponse:
+@handles(DescribeLogDirsRequest)
+async def describe_log_dirs(request: Request[DescribeLogDirsRequest]) -> DescribeLogDirsResponse:
     """All directories with their logs. The file system's size is determined off the event loop."""
     message, broker = request.message, request.broker
-    assert isinstance(message, DescribeLogDirsRequest)
     wanted = None
     if message.topics is not None:
         wanted = {(t.topic, p) for t in message.topics for p in t.partitions}
@@ -73,14 +71,15 @@ def _topics_in(
     return [DescribeLogDirsTopic(name=name, partitions=found) for name, found in topics.items()]
 
 
-@handles(ApiKey.ALTER_REPLICA_LOG_DIRS)
-def alter_replica_log_dirs(request: Request) -> AlterReplicaLogDirsResponse:
+@handles(AlterReplicaLogDirsRequest)
+def alter_replica_log_dirs(
+    request: Request[AlterReplicaLogDirsRequest],
+) -> AlterReplicaLogDirsResponse:
     """Replicas cannot move to another directory; requesting the current one is not an error.
 
     If a partition is listed for several directories, the last one applies, as in Kafka.
     """
     message = request.message
-    assert isinstance(message, AlterReplicaLogDirsRequest)
     wanted: dict[str, dict[int, str]] = {}
     for directory in message.dirs:
         for topic in directory.topics:

@@ -12,7 +12,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Coroutine
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.write_txn_markers import (
     WritableTxnMarkerPartitionResult,
@@ -36,15 +35,16 @@ from pegel_broker.replication.results import PartitionProduceResult
 TIMEOUT_MS = 5_000
 
 
-@handles(ApiKey.WRITE_TXN_MARKERS)
-def write_txn_markers(request: Request) -> Answer:
+@handles(WriteTxnMarkersRequest)
+def write_txn_markers(request: Request[WriteTxnMarkersRequest]) -> Answer:
     answer = in_turns(_write_all(request))
     return answer_later(answer) if isinstance(answer, Coroutine) else answer
 
 
-def _write_all(request: Request) -> Steps[Message | asyncio.Future[Message]]:
+def _write_all(
+    request: Request[WriteTxnMarkersRequest],
+) -> Steps[Message | asyncio.Future[Message]]:
     message, broker = request.message, request.broker
-    assert isinstance(message, WriteTxnMarkersRequest)
     # With an authorizer, the client has already been authorized for the cluster.
     may_commit = broker.authorizer is not None or request.is_for_brokers
     response = WriteTxnMarkersResponse()

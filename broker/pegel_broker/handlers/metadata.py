@@ -13,7 +13,6 @@ from collections.abc import Iterable
 from typing import Any
 from uuid import UUID
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_topic_partitions import (
     Cursor,
@@ -55,10 +54,9 @@ AUTO_CREATED_TOPICS_MAX = 100
 _LEGAL_NAME = re.compile(r"[a-zA-Z0-9._-]{1,249}")
 
 
-@handles(ApiKey.METADATA)
-def metadata(request: Request) -> Answer:
+@handles(MetadataRequest)
+def metadata(request: Request[MetadataRequest]) -> Answer:
     message, broker = request.message, request.broker
-    assert isinstance(message, MetadataRequest)
     missing = _to_create(broker, message, request.version)
     if missing:
         return _create_then_respond(request, message, missing, broker.image)
@@ -89,7 +87,7 @@ def _is_legal(name: str) -> bool:
 
 
 async def _create_then_respond(
-    request: Request, message: MetadataRequest, names: list[str], checked: MetadataImage
+    request: Request[Message], message: MetadataRequest, names: list[str], checked: MetadataImage
 ) -> Message:
     broker = request.broker
     wanted = tuple(_creatable(broker, name) for name in names)
@@ -110,7 +108,7 @@ def _creatable(broker: Broker, name: str) -> m.CreatableTopic:
 
 
 def _respond(
-    request: Request, message: MetadataRequest, checked: MetadataImage
+    request: Request[Message], message: MetadataRequest, checked: MetadataImage
 ) -> MetadataResponse:
     """The client's rights were checked only for the topic ids that are in ``checked``."""
     broker = request.broker
@@ -218,11 +216,12 @@ def _topic(
     )
 
 
-@handles(ApiKey.DESCRIBE_TOPIC_PARTITIONS)
-def describe_topic_partitions(request: Request) -> DescribeTopicPartitionsResponse:
+@handles(DescribeTopicPartitionsRequest)
+def describe_topic_partitions(
+    request: Request[DescribeTopicPartitionsRequest],
+) -> DescribeTopicPartitionsResponse:
     """Paginated: at most ``response_partition_limit`` partitions, then a cursor (KIP-966)."""
     message, broker = request.message, request.broker
-    assert isinstance(message, DescribeTopicPartitionsRequest)
     asked = {topic.name for topic in message.topics}
     names = sorted(asked or broker.image.topics_by_name)
     start = 0

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_nodes import (
     DescribedDamage,
@@ -19,10 +18,9 @@ from pegel_controller.rpc.node_messages import NodesRequest, NodesResponse
 TIMEOUT = 5.0
 
 
-@handles(ApiKey.DESCRIBE_NODES)
-async def describe_nodes(request: Request) -> DescribeNodesResponse:
+@handles(DescribeNodesRequest)
+async def describe_nodes(request: Request[DescribeNodesRequest]) -> DescribeNodesResponse:
     """During an upgrade, the active controller may not support this request yet."""
-    assert isinstance(request.message, DescribeNodesRequest)
     try:
         call = request.broker.controllers.call("nodes", NodesRequest(), TIMEOUT)
         found = await without_holding_up(request, call)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import (
     ListOffsetsPartition,
@@ -43,10 +42,9 @@ _FIRST_VERSION = {
 }
 
 
-@handles(ApiKey.LIST_OFFSETS)
-async def list_offsets(request: Request) -> ListOffsetsResponse:
+@handles(ListOffsetsRequest)
+async def list_offsets(request: Request[ListOffsetsRequest]) -> ListOffsetsResponse:
     message, replicas = request.message, request.broker.replicas
-    assert isinstance(message, ListOffsetsRequest)
     debugging = message.replica_id == DEBUGGING_CONSUMER
     named = Counter((t.name, p.partition_index) for t in message.topics for p in t.partitions)
     if not debugging:
@@ -110,10 +108,11 @@ async def list_offsets(request: Request) -> ListOffsetsResponse:
     )
 
 
-@handles(ApiKey.OFFSET_FOR_LEADER_EPOCH)
-def offset_for_leader_epoch(request: Request) -> OffsetForLeaderEpochResponse:
+@handles(OffsetForLeaderEpochRequest)
+def offset_for_leader_epoch(
+    request: Request[OffsetForLeaderEpochRequest],
+) -> OffsetForLeaderEpochResponse:
     message, replicas = request.message, request.broker.replicas
-    assert isinstance(message, OffsetForLeaderEpochRequest)
     topics: list[OffsetForLeaderTopicResult] = []
     for topic in message.topics:
         answers = []

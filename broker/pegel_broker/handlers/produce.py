@@ -12,7 +12,6 @@ import asyncio
 from collections.abc import Sequence
 from functools import partial
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import (
     BatchIndexAndErrorMessage,
@@ -33,7 +32,7 @@ from pegel.protocol.record_batch.batch import (
     read_header,
 )
 from pegel.protocol.record_batch.compression import Codec
-from pegel.protocol.schema import NULL_UUID
+from pegel.protocol.schema import NULL_UUID, Message
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.coordinator.transaction_verification import TransactionalProducer
 from pegel_broker.handlers.context import Answer, Request
@@ -67,10 +66,9 @@ _Batch = tuple[TopicProduceData, PartitionProduceData]
 _Result = PartitionProduceResult | DelayedProduce
 
 
-@handles(ApiKey.PRODUCE)
-def produce(request: Request) -> Answer:
+@handles(ProduceRequest)
+def produce(request: Request[ProduceRequest]) -> Answer:
     message = request.message
-    assert isinstance(message, ProduceRequest)
     if message.acks not in {-1, 0, 1}:
         return _respond(
             request,
@@ -95,7 +93,10 @@ def produce(request: Request) -> Answer:
 
 
 async def _append_in_turns(
-    request: Request, message: ProduceRequest, batches: list[_Batch], checked: MetadataImage
+    request: Request[Message],
+    message: ProduceRequest,
+    batches: list[_Batch],
+    checked: MetadataImage,
 ) -> Answer:
     results: list[_Result] = []
     for begin in range(0, len(batches), BATCHES_PER_TURN):
@@ -105,7 +106,10 @@ async def _append_in_turns(
 
 
 def _append(
-    request: Request, message: ProduceRequest, batches: list[_Batch], checked: MetadataImage
+    request: Request[Message],
+    message: ProduceRequest,
+    batches: list[_Batch],
+    checked: MetadataImage,
 ) -> list[_Result]:
     """The client's rights were checked only for the topic ids that are in ``checked``."""
     results: list[_Result] = []
@@ -150,7 +154,7 @@ def _append(
     return results
 
 
-def _answer(request: Request, message: ProduceRequest, results: list[_Result]) -> Answer:
+def _answer(request: Request[Message], message: ProduceRequest, results: list[_Result]) -> Answer:
     """The response, when the last partition is acknowledged; one future for all of them."""
     if message.acks == 0:
         for result in results:
@@ -182,7 +186,7 @@ def _closing(refused: PartitionProduceResult) -> CloseConnectionError:
 
 
 def _close_if_refused(
-    request: Request, topic: TopicProduceData, result: PartitionProduceResult
+    request: Request[Message], topic: TopicProduceData, result: PartitionProduceResult
 ) -> None:
     """Handle the result of a batch with acks=0 that had to wait, for example to be checked."""
     if result.error:
@@ -191,7 +195,7 @@ def _close_if_refused(
             request.close(_closing(result))
 
 
-def _refusal(request: Request, message: ProduceRequest) -> PartitionProduceResult | None:
+def _refusal(request: Request[Message], message: ProduceRequest) -> PartitionProduceResult | None:
     """The error for a whole request, if its transactional records cannot be accepted."""
     transactional_id = message.transactional_id
     if transactional_id is not None and not transactions_offered(request.broker.image):
@@ -231,7 +235,11 @@ def is_transactional(records: memoryview | None) -> bool:
 
 
 def _in_transaction(
-    request: Request, message: ProduceRequest, topic: str, partition: int, records: memoryview
+    request: Request[Message],
+    message: ProduceRequest,
+    topic: str,
+    partition: int,
+    records: memoryview,
 ) -> _Result:
     """Append a batch that is marked as transactional."""
     broker, acks, timeout_ms = request.broker, message.acks, message.timeout_ms
@@ -270,7 +278,7 @@ def _topic_name(image: MetadataImage, topic: TopicProduceData, version: int) -> 
     return None if state is None else state.name
 
 
-def _count_failed(request: Request, topic: TopicProduceData) -> None:
+def _count_failed(request: Request[Message], topic: TopicProduceData) -> None:
     """Count a partition of ``topic`` whose records were rejected."""
     name = _topic_name(request.broker.image, topic, request.version)
     if name is not None:
@@ -278,7 +286,7 @@ def _count_failed(request: Request, topic: TopicProduceData) -> None:
 
 
 def _respond(
-    request: Request, message: ProduceRequest, results: Sequence[_Result]
+    request: Request[Message], message: ProduceRequest, results: Sequence[_Result]
 ) -> ProduceResponse:
     by_id = request.version >= 13
     position = 0

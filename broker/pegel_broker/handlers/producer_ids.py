@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.init_producer_id import (
     InitProducerIdRequest,
     InitProducerIdResponse,
 )
+from pegel.protocol.schema import Message
 from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch, ProducerIdResult
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.handlers.context import Broker, Request
@@ -22,10 +22,9 @@ from pegel_broker.handlers.transaction_requests import ask_coordinator, error_fo
 from pegel_controller.rpc.framing import RpcError
 
 
-@handles(ApiKey.INIT_PRODUCER_ID)
-async def init_producer_id(request: Request) -> InitProducerIdResponse:
+@handles(InitProducerIdRequest)
+async def init_producer_id(request: Request[InitProducerIdRequest]) -> InitProducerIdResponse:
     message = request.message
-    assert isinstance(message, InitProducerIdRequest)
     if message.transactional_id is not None and not transactions_offered(request.broker.image):
         answer = ProducerIdResult(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
     elif (message.producer_id < 0) != (message.producer_epoch < 0):  # only valid together
@@ -53,7 +52,7 @@ async def _stock_up(broker: Broker) -> None:
 
 
 async def _of_transactions(
-    request: Request, message: InitProducerIdRequest, transactional_id: str
+    request: Request[Message], message: InitProducerIdRequest, transactional_id: str
 ) -> ProducerIdResult:
     timeout_ms = message.transaction_timeout_ms
     refusal = request.broker.coordinators.transaction_options.refusal(transactional_id, timeout_ms)

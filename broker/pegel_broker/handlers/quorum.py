@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import uuid
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.add_raft_voter import AddRaftVoterRequest, AddRaftVoterResponse
 from pegel.protocol.messages.describe_quorum import (
@@ -28,6 +27,7 @@ from pegel.protocol.messages.unregister_controller import (
     UnregisterControllerRequest,
     UnregisterControllerResponse,
 )
+from pegel.protocol.schema import Message
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.forwarding import ELECTION_SECONDS, ask
 from pegel_broker.handlers.registry import handles
@@ -46,15 +46,14 @@ REMOVE_TIMEOUT_MS = 30_000
 _NO_ID = uuid.UUID(int=0)
 
 
-@handles(ApiKey.DESCRIBE_QUORUM)
-async def describe_quorum(request: Request) -> DescribeQuorumResponse:
+@handles(DescribeQuorumRequest)
+async def describe_quorum(request: Request[DescribeQuorumRequest]) -> DescribeQuorumResponse:
     """Describes the only partition of the metadata log; any other is unknown.
 
     While no controller leads, returns an error together with what this broker knows: which
     controllers respond.
     """
     message = request.message
-    assert isinstance(message, DescribeQuorumRequest)
     if not await request.broker.controllers.finds_leader(ELECTION_SECONDS):
         return _leaderless(request.broker)
     status = await _status(request)
@@ -89,7 +88,7 @@ async def describe_quorum(request: Request) -> DescribeQuorumResponse:
     )
 
 
-async def _status(request: Request) -> m.StatusResponse | ErrorCode:
+async def _status(request: Request[Message]) -> m.StatusResponse | ErrorCode:
     return await ask(
         request, "status", m.StatusRequest(), DESCRIBE_TIMEOUT_MS, m.StatusResponse, retry_sent=True
     )
@@ -151,15 +150,14 @@ def _wanted(directory: uuid.UUID) -> bytes:
     return b"" if directory == _NO_ID else directory.bytes
 
 
-@handles(ApiKey.ADD_RAFT_VOTER)
-async def add_raft_voter(request: Request) -> AddRaftVoterResponse:
+@handles(AddRaftVoterRequest)
+async def add_raft_voter(request: Request[AddRaftVoterRequest]) -> AddRaftVoterResponse:
     """Always responds after the change is committed, whatever ``ack_when_committed`` says.
 
     Without a directory id, which Apache Kafka rejects, the directory that the controller currently
     uses gets the vote.
     """
     message = request.message
-    assert isinstance(message, AddRaftVoterRequest)
     if message.voter_id < 0 or not message.listeners:
         code = ErrorCode.INVALID_REQUEST
         why = "A controller needs an id and the address of a listener."
@@ -179,10 +177,9 @@ async def add_raft_voter(request: Request) -> AddRaftVoterResponse:
     return AddRaftVoterResponse(error_code=answer.error, error_message=answer.message or None)
 
 
-@handles(ApiKey.REMOVE_RAFT_VOTER)
-async def remove_raft_voter(request: Request) -> RemoveRaftVoterResponse:
+@handles(RemoveRaftVoterRequest)
+async def remove_raft_voter(request: Request[RemoveRaftVoterRequest]) -> RemoveRaftVoterResponse:
     message = request.message
-    assert isinstance(message, RemoveRaftVoterRequest)
     asked = RemoveVoterRequest(
         message.voter_id,
         message.cluster_id,
@@ -204,15 +201,16 @@ async def remove_raft_voter(request: Request) -> RemoveRaftVoterResponse:
     return RemoveRaftVoterResponse(error_code=answer.error, error_message=answer.message or None)
 
 
-@handles(ApiKey.UNREGISTER_CONTROLLER)
-async def unregister_controller(request: Request) -> UnregisterControllerResponse:
+@handles(UnregisterControllerRequest)
+async def unregister_controller(
+    request: Request[UnregisterControllerRequest],
+) -> UnregisterControllerResponse:
     """Confirms that the cluster has forgotten the controller.
 
     Kafka keeps a registration beside the vote, and its tools remove one after the other. Here the
     vote is all there is, so RemoveRaftVoter has left nothing to do.
     """
     message = request.message
-    assert isinstance(message, UnregisterControllerRequest)
     status = await _status(request)
     if isinstance(status, ErrorCode):
         return UnregisterControllerResponse(error_code=status, error_message=status.message)

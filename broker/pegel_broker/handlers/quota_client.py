@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pegel.protocol.schema import Message
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.context import Request
 from pegel_broker.quota.exempt import is_watcher, only_brokers_ask
@@ -12,16 +13,16 @@ from pegel_controller.rpc.quota_messages import QuotaClient
 MAX_CLIENT_ID = 1_025
 
 
-def quota_user(request: Request) -> str:
+def quota_user(request: Request[Message]) -> str:
     """The user name for quotas; ANONYMOUS without authentication."""
     return request.principal.partition(":")[2]
 
 
-def client_id_of(request: Request) -> str:
+def client_id_of(request: Request[Message]) -> str:
     return (request.client_id or "")[:MAX_CLIENT_ID]
 
 
-def quota_client(request: Request, *, strict: bool = False) -> QuotaClient | None:
+def quota_client(request: Request[Message], *, strict: bool = False) -> QuotaClient | None:
     """The client, for the controller, which limits how many partitions clients create and delete.
 
     ``strict``: this version of the request supports THROTTLING_QUOTA_EXCEEDED.
@@ -31,7 +32,7 @@ def quota_client(request: Request, *, strict: bool = False) -> QuotaClient | Non
     return QuotaClient(quota_user(request), client_id_of(request), strict)
 
 
-def is_exempt(request: Request) -> bool:
+def is_exempt(request: Request[Message]) -> bool:
     """Whether the request is from a broker, or from a client that has not authenticated yet."""
     session, message = request.session, request.message
     if session is not None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from operator import itemgetter
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_client_quotas import (
     AlterClientQuotasRequest,
@@ -43,11 +42,10 @@ _ALTER_TIMEOUT_MS = 30_000
 _OLD_CONTROLLER = "The active controller runs an older release, which does not support quotas"
 
 
-@handles(ApiKey.DESCRIBE_CLIENT_QUOTAS)
-def describe_quotas(request: Request) -> DescribeClientQuotasResponse:
+@handles(DescribeClientQuotasRequest)
+def describe_quotas(request: Request[DescribeClientQuotasRequest]) -> DescribeClientQuotasResponse:
     """Entities that match all filter components; ``strict``: and have no other parts."""
     message = request.message
-    assert isinstance(message, DescribeClientQuotasRequest)
     error, why = _wrong(message.components)
     if error:
         return DescribeClientQuotasResponse(error_code=error, error_message=why, entries=None)
@@ -113,10 +111,9 @@ def _name(component: ComponentData) -> str | None:
     return canonical(name) if component.entity_type == IP and name is not None else name
 
 
-@handles(ApiKey.ALTER_CLIENT_QUOTAS)
-async def alter_quotas(request: Request) -> AlterClientQuotasResponse:
+@handles(AlterClientQuotasRequest)
+async def alter_quotas(request: Request[AlterClientQuotasRequest]) -> AlterClientQuotasResponse:
     message = request.message
-    assert isinstance(message, AlterClientQuotasRequest)
     alterations = tuple(_alteration(entry) for entry in message.entries)
     if not alterations:
         return AlterClientQuotasResponse()
@@ -149,11 +146,10 @@ def _result(result: QuotaResult) -> EntryDataResult:
     )
 
 
-@handles(ApiKey.DESCRIBE_THROTTLED)
-def describe_throttled(request: Request) -> DescribeThrottledResponse:
+@handles(DescribeThrottledRequest)
+def describe_throttled(request: Request[DescribeThrottledRequest]) -> DescribeThrottledResponse:
     """The clients that this broker is throttling."""
     message, broker = request.message, request.broker
-    assert isinstance(message, DescribeThrottledRequest)
     found = broker.quotas.throttled(broker.world.clock.monotonic())
     return DescribeThrottledResponse(
         clients=[

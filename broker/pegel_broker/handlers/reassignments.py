@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_partition_reassignments import (
     AlterPartitionReassignmentsRequest,
@@ -35,10 +34,11 @@ from pegel_controller.rpc.reassignment_messages import (
 UNREGISTER_TIMEOUT_MS = 30_000
 
 
-@handles(ApiKey.ALTER_PARTITION_REASSIGNMENTS)
-async def alter_reassignments(request: Request) -> AlterPartitionReassignmentsResponse:
+@handles(AlterPartitionReassignmentsRequest)
+async def alter_reassignments(
+    request: Request[AlterPartitionReassignmentsRequest],
+) -> AlterPartitionReassignmentsResponse:
     message = request.message
-    assert isinstance(message, AlterPartitionReassignmentsRequest)
     allow = message.allow_replication_factor_change if request.version >= 1 else True
     wanted = tuple(
         ReassignablePartition(
@@ -74,11 +74,12 @@ async def alter_reassignments(request: Request) -> AlterPartitionReassignmentsRe
     )
 
 
-@handles(ApiKey.LIST_PARTITION_REASSIGNMENTS)
-def list_reassignments(request: Request) -> ListPartitionReassignmentsResponse:
+@handles(ListPartitionReassignmentsRequest)
+def list_reassignments(
+    request: Request[ListPartitionReassignmentsRequest],
+) -> ListPartitionReassignmentsResponse:
     """Uses this broker's metadata: a reassignment is acknowledged only when all brokers know it."""
     message, image = request.message, request.broker.image
-    assert isinstance(message, ListPartitionReassignmentsRequest)
     if message.topics is None:
         wanted: dict[str, Sequence[int]] = {
             name: range(len(t.partitions)) for name, t in image.topics_by_name.items()
@@ -102,10 +103,9 @@ def list_reassignments(request: Request) -> ListPartitionReassignmentsResponse:
     return ListPartitionReassignmentsResponse(topics=found)
 
 
-@handles(ApiKey.UNREGISTER_BROKER)
-async def unregister_broker(request: Request) -> UnregisterBrokerResponse:
+@handles(UnregisterBrokerRequest)
+async def unregister_broker(request: Request[UnregisterBrokerRequest]) -> UnregisterBrokerResponse:
     message = request.message
-    assert isinstance(message, UnregisterBrokerRequest)
     answer = await ask(
         request,
         "unregister_broker",

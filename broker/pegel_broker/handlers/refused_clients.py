@@ -7,6 +7,7 @@ connected. So their connections are closed if no controller answers (``send_refu
 from __future__ import annotations
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.schema import Message
 from pegel_broker.handlers.context import Request
 
 # The errors of a broker that may not lead any more, or that does not know the current leader.
@@ -20,7 +21,7 @@ _LEADER_ERRORS = frozenset(
 )
 
 
-def note_refused(request: Request, error: ErrorCode) -> None:
+def note_refused(request: Request[Message], error: ErrorCode) -> None:
     """Remember the client if this error of a partition means that it needs another broker."""
     broker = request.broker
     if error in _LEADER_ERRORS and not broker.replicas.authority.holds_lease(

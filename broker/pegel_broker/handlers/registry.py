@@ -3,26 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
+from typing import Any
 
-from pegel.protocol.api_keys import APIS, ApiInfo, ApiKey
+from pegel.protocol.api_keys import APIS, ApiInfo
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel_broker.config.principal import BROKER
 from pegel_broker.handlers.confirmed import COORDINATOR_APIS, confirmed
-from pegel_broker.handlers.context import Broker, Handler, Request
+from pegel_broker.handlers.context import Broker, Handler, M, Request
 
 # Deletes the group with this id; returns None if the group is not of its kind.
 GroupDeleter = Callable[[Broker, str], Awaitable[ErrorCode | None]]
 
-_handlers: dict[int, Handler] = {}
+_handlers: dict[int, Handler[Any]] = {}
 _advertised: dict[int, ApiInfo] = {}
 _group_deleters: list[GroupDeleter] = []
 
 
-def handles(api_key: ApiKey) -> Callable[[Handler], Handler]:
-    """Register a handler for every declared version of an API."""
+def handles(kind: type[M]) -> Callable[[Handler[M]], Handler[M]]:
+    """Register the handler for every declared version of this kind of request."""
+    api_key = kind.api_key
 
-    def register(handler: Handler) -> Handler:
+    def register(handler: Handler[M]) -> Handler[M]:
         assert api_key not in _handlers, f"{api_key.name} has two handlers"
         _handlers[api_key] = confirmed(handler) if api_key in COORDINATOR_APIS else handler
         _advertised[api_key] = APIS[api_key]
@@ -31,7 +33,7 @@ def handles(api_key: ApiKey) -> Callable[[Handler], Handler]:
     return register
 
 
-def handlers() -> Mapping[int, Handler]:
+def handlers() -> Mapping[int, Handler[Any]]:
     return _handlers
 
 

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.schema import Message
 from pegel_broker.handlers.context import Broker, Request
 
 T = TypeVar("T")
@@ -33,7 +34,7 @@ def reported_controller(broker: Broker) -> int:
 
 
 def leader_endpoints(
-    request: Request, leaders: Iterable[int], endpoint: Callable[..., T]
+    request: Request[Message], leaders: Iterable[int], endpoint: Callable[..., T]
 ) -> list[T]:
     """Where this client reaches the current leaders, for those with stale metadata (KIP-951)."""
     found = []

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.sasl_authenticate import (
     SaslAuthenticateRequest,
@@ -14,19 +13,17 @@ from pegel_broker.handlers.registry import handles
 from pegel_broker.security.sasl.session import token_of
 
 
-@handles(ApiKey.SASL_HANDSHAKE)
-def sasl_handshake(request: Request) -> SaslHandshakeResponse:
+@handles(SaslHandshakeRequest)
+def sasl_handshake(request: Request[SaslHandshakeRequest]) -> SaslHandshakeResponse:
     message = request.message
-    assert isinstance(message, SaslHandshakeRequest)
     if request.session is None:
         return SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE)
     return request.session.shake(message.mechanism, request.version)
 
 
-@handles(ApiKey.SASL_AUTHENTICATE)
-def sasl_authenticate(request: Request) -> Answer:
+@handles(SaslAuthenticateRequest)
+def sasl_authenticate(request: Request[SaslAuthenticateRequest]) -> Answer:
     message = request.message
-    assert isinstance(message, SaslAuthenticateRequest)
     if request.session is None:
         return SaslAuthenticateResponse(
             error_code=ErrorCode.ILLEGAL_SASL_STATE,

@@ -6,14 +6,16 @@ do. That cannot be UNSUPPORTED_VERSION, for which Kafka Streams shows a message 
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.streams_group_describe import (
     DescribedGroup,
     StreamsGroupDescribeRequest,
     StreamsGroupDescribeResponse,
 )
-from pegel.protocol.messages.streams_group_heartbeat import StreamsGroupHeartbeatResponse
+from pegel.protocol.messages.streams_group_heartbeat import (
+    StreamsGroupHeartbeatRequest,
+    StreamsGroupHeartbeatResponse,
+)
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
 
@@ -24,17 +26,16 @@ NO_STREAMS_GROUPS = (
 )
 
 
-@handles(ApiKey.STREAMS_GROUP_HEARTBEAT)
-def heartbeat(_request: Request) -> StreamsGroupHeartbeatResponse:
+@handles(StreamsGroupHeartbeatRequest)
+def heartbeat(_request: Request[StreamsGroupHeartbeatRequest]) -> StreamsGroupHeartbeatResponse:
     return StreamsGroupHeartbeatResponse(
         error_code=ErrorCode.INVALID_REQUEST, error_message=NO_STREAMS_GROUPS
     )
 
 
-@handles(ApiKey.STREAMS_GROUP_DESCRIBE)
-def describe(request: Request) -> StreamsGroupDescribeResponse:
+@handles(StreamsGroupDescribeRequest)
+def describe(request: Request[StreamsGroupDescribeRequest]) -> StreamsGroupDescribeResponse:
     message = request.message
-    assert isinstance(message, StreamsGroupDescribeRequest)
     return StreamsGroupDescribeResponse(
         groups=[
             DescribedGroup(group_id=group_id, error_code=_OFF, error_message=NO_STREAMS_GROUPS)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from uuid import UUID
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_partitions import (
     CreatePartitionsRequest,
@@ -53,10 +52,9 @@ def _creatable(topic: CreatableTopic) -> m.CreatableTopic:
     )
 
 
-@handles(ApiKey.CREATE_TOPICS)
-async def create_topics(request: Request) -> CreateTopicsResponse:
+@handles(CreateTopicsRequest)
+async def create_topics(request: Request[CreateTopicsRequest]) -> CreateTopicsResponse:
     message, broker = request.message, request.broker
-    assert isinstance(message, CreateTopicsRequest)
     asked = m.CreateTopicsRequest(
         tuple(_creatable(t) for t in message.topics),
         message.validate_only,
@@ -96,10 +94,9 @@ def _configs(broker: Broker, topic: str) -> list[CreatableTopicConfigs]:
     ]
 
 
-@handles(ApiKey.DELETE_TOPICS)
-async def delete_topics(request: Request) -> DeleteTopicsResponse:
+@handles(DeleteTopicsRequest)
+async def delete_topics(request: Request[DeleteTopicsRequest]) -> DeleteTopicsResponse:
     message = request.message
-    assert isinstance(message, DeleteTopicsRequest)
     if request.version >= 6:
         wanted = tuple(m.DeletableTopic(t.name, t.topic_id) for t in message.topics)
     else:
@@ -140,10 +137,9 @@ def _known_to(version: int, error: int) -> int:
     return error
 
 
-@handles(ApiKey.CREATE_PARTITIONS)
-async def create_partitions(request: Request) -> CreatePartitionsResponse:
+@handles(CreatePartitionsRequest)
+async def create_partitions(request: Request[CreatePartitionsRequest]) -> CreatePartitionsResponse:
     message = request.message
-    assert isinstance(message, CreatePartitionsRequest)
     wanted = tuple(
         m.CreatePartitionsTopic(
             t.name,
@@ -181,10 +177,9 @@ async def create_partitions(request: Request) -> CreatePartitionsResponse:
     )
 
 
-@handles(ApiKey.ELECT_LEADERS)
-async def elect_leaders(request: Request) -> ElectLeadersResponse:
+@handles(ElectLeadersRequest)
+async def elect_leaders(request: Request[ElectLeadersRequest]) -> ElectLeadersResponse:
     message = request.message
-    assert isinstance(message, ElectLeadersRequest)
     partitions = None
     if message.topic_partitions is not None:
         partitions = tuple((t.topic, p) for t in message.topic_partitions for p in t.partitions)

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitRequest,
@@ -18,6 +17,7 @@ from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitResponsePartition,
     TxnOffsetCommitResponseTopic,
 )
+from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.group.shard import OffsetToCommit
 from pegel_broker.coordinator.runtime.kinds import GROUPS
@@ -44,14 +44,13 @@ _ASK_AGAIN = {
 }
 
 
-@handles(ApiKey.TXN_OFFSET_COMMIT)
-def txn_offset_commit(request: Request) -> Answer:
+@handles(TxnOffsetCommitRequest)
+def txn_offset_commit(request: Request[TxnOffsetCommitRequest]) -> Answer:
     return in_order(request, _begin(request))
 
 
-def _begin(request: Request) -> Steps[Answer]:
+def _begin(request: Request[TxnOffsetCommitRequest]) -> Steps[Answer]:
     message = request.message
-    assert isinstance(message, TxnOffsetCommitRequest)
     # At once: an id that was unknown when the rights were checked may be known a moment later.
     offsets, unknown = yield from known_offsets(
         request.broker, message.topics, by_id=request.version >= _BY_ID
@@ -60,7 +59,7 @@ def _begin(request: Request) -> Steps[Answer]:
 
 
 async def _commit(
-    request: Request,
+    request: Request[Message],
     message: TxnOffsetCommitRequest,
     offsets: Sequence[OffsetToCommit],
     unknown: Mapping[PartitionKey, ErrorCode],

@@ -25,6 +25,7 @@ from pegel.protocol.messages.add_partitions_to_txn import (
     AddPartitionsToTxnTransaction,
 )
 from pegel.protocol.messages.end_txn import EndTxnRequest, EndTxnResponse
+from pegel.protocol.schema import Message
 from pegel.types import TopicPartition
 from pegel_broker.coordinator.runtime.effects import Effects, Moment
 from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
@@ -65,7 +66,7 @@ async def ask_coordinator(broker: Broker, transactional_id: str, operation: Oper
     return error or await handle
 
 
-def error_for_version(request: Request, error: ErrorCode) -> ErrorCode:
+def error_for_version(request: Request[Message], error: ErrorCode) -> ErrorCode:
     """Old clients know a different error for a fenced producer."""
     if error is not ErrorCode.PRODUCER_FENCED:
         return error
@@ -76,11 +77,12 @@ def error_for_version(request: Request, error: ErrorCode) -> ErrorCode:
 # -- partitions
 
 
-@handles(ApiKey.ADD_PARTITIONS_TO_TXN)
-async def add_partitions_to_txn(request: Request) -> AddPartitionsToTxnResponse:
+@handles(AddPartitionsToTxnRequest)
+async def add_partitions_to_txn(
+    request: Request[AddPartitionsToTxnRequest],
+) -> AddPartitionsToTxnResponse:
     """Versions 0 to 3 are sent by clients, later ones by partition leaders."""
     message = request.message
-    assert isinstance(message, AddPartitionsToTxnRequest)
     if request.version < _BROKERS_FROM:
         transaction = AddPartitionsToTxnTransaction(
             transactional_id=message.v3_and_below_transactional_id,
@@ -103,7 +105,7 @@ async def add_partitions_to_txn(request: Request) -> AddPartitionsToTxnResponse:
 
 
 async def _join(
-    request: Request, transaction: AddPartitionsToTxnTransaction
+    request: Request[Message], transaction: AddPartitionsToTxnTransaction
 ) -> list[AddPartitionsToTxnTopicResult]:
     """All partitions are added or none."""
     broker, transactional_id = request.broker, transaction.transactional_id
@@ -178,11 +180,10 @@ def _by_topic(errors: Mapping[TopicPartition, ErrorCode]) -> list[AddPartitionsT
     ]
 
 
-@handles(ApiKey.ADD_OFFSETS_TO_TXN)
-async def add_offsets_to_txn(request: Request) -> AddOffsetsToTxnResponse:
+@handles(AddOffsetsToTxnRequest)
+async def add_offsets_to_txn(request: Request[AddOffsetsToTxnRequest]) -> AddOffsetsToTxnResponse:
     """Adds the partition of ``__consumer_offsets`` that contains the group."""
     message, broker = request.message, request.broker
-    assert isinstance(message, AddOffsetsToTxnRequest)
     transactional_id = message.transactional_id
     producer = ProducerIdAndEpoch(message.producer_id, message.producer_epoch)
     if transactions_offered(broker.image) and GROUPS.topic not in broker.image.topics_by_name:
@@ -202,10 +203,9 @@ async def add_offsets_to_txn(request: Request) -> AddOffsetsToTxnResponse:
 # -- EndTxn
 
 
-@handles(ApiKey.END_TXN)
-async def end_txn(request: Request) -> EndTxnResponse:
+@handles(EndTxnRequest)
+async def end_txn(request: Request[EndTxnRequest]) -> EndTxnResponse:
     message = request.message
-    assert isinstance(message, EndTxnRequest)
     transactional_id, commit = message.transactional_id, message.committed
     producer = ProducerIdAndEpoch(message.producer_id, message.producer_epoch)
     version = EPOCH_PER_TRANSACTION if request.version >= _EPOCH_PER_END_FROM else 0

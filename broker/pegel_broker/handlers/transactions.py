@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterable, Iterator, Sequence, Set
 from struct import Struct
 from typing import cast
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_producers import (
     DescribeProducersRequest,
@@ -60,10 +59,9 @@ LISTED_PRODUCERS_MAX = 20
 _PRODUCER_ROW = Struct(">qiiqiqx")
 
 
-@handles(ApiKey.LIST_TRANSACTIONS)
-def list_transactions(request: Request) -> Answer:
+@handles(ListTransactionsRequest)
+def list_transactions(request: Request[ListTransactionsRequest]) -> Answer:
     """The transactions that this broker coordinates."""
-    assert isinstance(request.message, ListTransactionsRequest)
     if len(request.message.producer_id_filters) <= PRODUCER_IDS_AT_ONCE:
         return _list(request)
     # The request stays in memory for many turns. This way it counts toward the limit for waiting
@@ -71,9 +69,8 @@ def list_transactions(request: Request) -> Answer:
     return answer_later(request.run_alone(_list(request)))
 
 
-async def _list(request: Request) -> ListTransactionsResponse:
+async def _list(request: Request[ListTransactionsRequest]) -> ListTransactionsResponse:
     message = request.message
-    assert isinstance(message, ListTransactionsRequest)
     coordinators = request.broker.coordinators
     runtime = coordinators.transactions
     states = {partition: runtime.check(partition) for partition in runtime.partitions()}
@@ -93,10 +90,11 @@ async def _list(request: Request) -> ListTransactionsResponse:
     return response
 
 
-async def _listed(request: Request, shards: Iterable[TransactionShard]) -> list[ListedTransaction]:
+async def _listed(
+    request: Request[ListTransactionsRequest], shards: Iterable[TransactionShard]
+) -> list[ListedTransaction]:
     """Raises PatternError."""
     message = request.message
-    assert isinstance(message, ListTransactionsRequest)
     is_wanted = _filter(message, request.broker.world)
     states = {BY_NAME.get(name) for name in message.state_filters}
     only_open = bool(states) and states.isdisjoint(IDLE)
@@ -157,10 +155,11 @@ def _filter(
     return is_wanted
 
 
-@handles(ApiKey.DESCRIBE_TRANSACTIONS)
-def describe_transactions(request: Request) -> DescribeTransactionsResponse:
+@handles(DescribeTransactionsRequest)
+def describe_transactions(
+    request: Request[DescribeTransactionsRequest],
+) -> DescribeTransactionsResponse:
     message = request.message
-    assert isinstance(message, DescribeTransactionsRequest)
     return DescribeTransactionsResponse(
         transaction_states=[
             _described(request.broker, transactional_id)
@@ -170,7 +169,7 @@ def describe_transactions(request: Request) -> DescribeTransactionsResponse:
     )
 
 
-def _receipts(request: Request, wanted: list[MarkerReceipt]) -> list[MarkerReceipt]:
+def _receipts(request: Request[Message], wanted: list[MarkerReceipt]) -> list[MarkerReceipt]:
     """Search all shards, because a producer id that is used up has no transactional id."""
     if not wanted or not request.is_for_brokers:
         return []
@@ -214,12 +213,11 @@ def _described(broker: Broker, transactional_id: str) -> TransactionState:
     )
 
 
-@handles(ApiKey.DESCRIBE_PRODUCERS)
+@handles(DescribeProducersRequest)
 @stepwise
-def describe_producers(request: Request) -> Steps[Message]:
+def describe_producers(request: Request[DescribeProducersRequest]) -> Steps[Message]:
     """Works on any replica of this broker: tools compare the leader with its followers."""
     message = request.message
-    assert isinstance(message, DescribeProducersRequest)
     wanted: dict[str, dict[int, None]] = {}
     for topic in message.topics:
         wanted.setdefault(topic.name, {}).update(dict.fromkeys(topic.partition_indexes))

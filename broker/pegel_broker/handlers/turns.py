@@ -11,18 +11,18 @@ from collections.abc import Awaitable, Callable
 from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps
 from pegel.runtime.turns import after_pause, in_turns, take_turn
-from pegel_broker.handlers.context import Answer, Handler, Request
+from pegel_broker.handlers.context import Answer, Handler, M, Request
 
 # A change of a log takes about eight times as long as an element of ``Steps``.
 WRITES_PER_TURN = 125
 
 
-def stepwise(handler: Callable[[Request], Steps[Message]]) -> Handler:
+def stepwise(handler: Callable[[Request[M]], Steps[Message]]) -> Handler[M]:
     """Turn a generator into a handler."""
     return lambda request: in_turns(handler(request))
 
 
-def in_order(request: Request, steps: Steps[Answer]) -> Answer:
+def in_order(request: Request[Message], steps: Steps[Answer]) -> Answer:
     """Like ``in_turns``, but the connection's next request waits until the last step is taken."""
     try:
         take_turn(steps)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_user_scram_credentials import (
     AlterUserScramCredentialsRequest,
@@ -29,6 +28,7 @@ from pegel.protocol.messages.restore_credentials import (
     RestoreCredentialsResponse,
     RestoredUser,
 )
+from pegel.protocol.schema import Message
 from pegel.security.scram import MAX_SALT_BYTES, Mechanism, derive_keys
 from pegel_broker.config.principal import BROKER_USER
 from pegel_broker.handlers.broker_secret import renew_secret
@@ -45,10 +45,11 @@ from pegel_controller.rpc.credential_messages import (
 _ALTER_TIMEOUT_MS = 30_000
 
 
-@handles(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS)
-def describe_users(request: Request) -> DescribeUserScramCredentialsResponse:
+@handles(DescribeUserScramCredentialsRequest)
+def describe_users(
+    request: Request[DescribeUserScramCredentialsRequest],
+) -> DescribeUserScramCredentialsResponse:
     message = request.message
-    assert isinstance(message, DescribeUserScramCredentialsRequest)
     named = Counter(user.name for user in message.users or ())
     users = named or sorted(request.broker.image.credentials)
     return DescribeUserScramCredentialsResponse(
@@ -78,10 +79,11 @@ def _described(broker: Broker, user: str, times: int) -> DescribeUserScramCreden
     )
 
 
-@handles(ApiKey.ALTER_USER_SCRAM_CREDENTIALS)
-async def alter_users(request: Request) -> AlterUserScramCredentialsResponse:
+@handles(AlterUserScramCredentialsRequest)
+async def alter_users(
+    request: Request[AlterUserScramCredentialsRequest],
+) -> AlterUserScramCredentialsResponse:
     message = request.message
-    assert isinstance(message, AlterUserScramCredentialsRequest)
     if len(message.deletions) + len(message.upsertions) > MAX_CHANGES:
         # The controller would reject it as well, but only after a lot of hashing here.
         named = dict.fromkeys([d.name for d in message.deletions])
@@ -97,7 +99,7 @@ async def alter_users(request: Request) -> AlterUserScramCredentialsResponse:
 
 
 async def _change_all(
-    request: Request, changes: Sequence[CredentialChange]
+    request: Request[Message], changes: Sequence[CredentialChange]
 ) -> list[tuple[str, int, str]]:
     """Each user with the error code and message of the active controller."""
     asked = AlterCredentialsRequest(tuple(changes))
@@ -135,10 +137,11 @@ def _change(wanted: ScramCredentialUpsertion) -> CredentialChange:
     return CredentialChange(wanted.name, mechanism, iterations, salt, *keys)
 
 
-@handles(ApiKey.DESCRIBE_CREDENTIALS)
-def describe_credentials(request: Request) -> DescribeCredentialsResponse:
+@handles(DescribeCredentialsRequest)
+def describe_credentials(
+    request: Request[DescribeCredentialsRequest],
+) -> DescribeCredentialsResponse:
     """What checks each user's passwords, for a backup."""
-    assert isinstance(request.message, DescribeCredentialsRequest)
     return DescribeCredentialsResponse(
         credentials=[
             StoredCredential(
@@ -155,11 +158,12 @@ def describe_credentials(request: Request) -> DescribeCredentialsResponse:
     )
 
 
-@handles(ApiKey.RESTORE_CREDENTIALS)
-async def restore_credentials(request: Request) -> RestoreCredentialsResponse:
+@handles(RestoreCredentialsRequest)
+async def restore_credentials(
+    request: Request[RestoreCredentialsRequest],
+) -> RestoreCredentialsResponse:
     """Sets credentials from a backup; the controller checks them like any others."""
     message = request.message
-    assert isinstance(message, RestoreCredentialsRequest)
     changes = [
         CredentialChange(
             one.user,

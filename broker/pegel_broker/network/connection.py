@@ -337,7 +337,7 @@ class ClientConnection(FrameProtocol):
         session = self.login.session
         if session is None and header.api_key == ApiKey.SASL_HANDSHAKE:
             session = self.login.meet_broker(message, self.peer)
-        fields = (
+        request = Request(
             self._broker,
             message,
             header.api_version,
@@ -350,7 +350,6 @@ class ClientConnection(FrameProtocol):
             self._has_ready_response,
             self._run_alone,
         )
-        request = tuple.__new__(Request, fields)  # The constructor takes several times as long.
         accounting = self._accounting
         slot = accounting.slot_for(header, message, self._read_at, started)
         if slot.stats is accounting.follower_fetch:

@@ -53,7 +53,11 @@ class Metering:
         self.now = now
 
     def answer(
-        self, handler: Handler, request: Request, size: int, connection: Throttleable
+        self,
+        handler: Handler[Message],
+        request: Request[Message],
+        size: int,
+        connection: Throttleable,
     ) -> Answer:
         """Like ``handler(request)``; ``size`` is the size of the request in bytes."""
         if is_exempt(request):
@@ -66,7 +70,7 @@ class Metering:
                 message.max_bytes = max(1, int(most))
         elif message.api_key != ApiKey.PRODUCE:  # Producers with acks=0 are not charged for time.
             run = request.run_alone
-            request = request._replace(run_alone=lambda work: run(_charged(work, client, self.now)))
+            request.run_alone = lambda work: run(_charged(work, client, self.now))
         began = self.now()
         answer = handler(request)
         worked = self.now() - began
@@ -89,7 +93,9 @@ class _Client:
 
     __slots__ = ("_connection", "_metering", "_until", "api_key", "client_id", "peer", "user")
 
-    def __init__(self, metering: Metering, request: Request, connection: Throttleable) -> None:
+    def __init__(
+        self, metering: Metering, request: Request[Message], connection: Throttleable
+    ) -> None:
         self._metering = metering
         self._connection = connection
         self._until = 0.0

@@ -19,6 +19,7 @@ from pegel.protocol.record_batch import encode_batch
 from pegel.security.acl.authorizer import Authorizer
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Pattern, Permission, Resource, Rule
 from pegel_broker.handlers.authorization import gate
+from pegel_broker.handlers.context import Request
 from pegel_broker.security.authorizer import BrokerAuthorizer
 from pegel_broker.security.errors import CloseConnectionError
 from tests.broker.handlers.structs import build, column, each
@@ -26,13 +27,6 @@ from tests.broker.handlers.structs import build, column, each
 TOPIC, GROUP = ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.GROUP_AUTHORIZATION_FAILED
 IDS = {name: UUID(int=number) for number, name in enumerate(["own", "seen", "secret"], 1)}
 ONLY_DESCRIBE = 1 << Operation.DESCRIBE
-
-
-class FakeRequest(SimpleNamespace):
-    principal, address, peer = "User:alice", "127.0.0.1", "127.0.0.1:1"
-
-    def _replace(self, **changes):
-        return FakeRequest(**vars(self) | changes)
 
 
 class Client:
@@ -66,8 +60,9 @@ class Client:
             return build(RESPONSES[api], response or {})
 
         self.handled, authorizer = None, BrokerAuthorizer(self._rules, lambda: 0)
-        request = FakeRequest(
-            message=build(REQUESTS[api], fields), version=version, broker=self._broker
+        message = build(REQUESTS[api], fields)
+        request = Request(
+            self._broker, message, version, "c", "127.0.0.1:1", principal="User:alice"
         )
         answer = gate.answer(authorizer, handler, request)
         answer = await answer if inspect.isawaitable(answer) else answer

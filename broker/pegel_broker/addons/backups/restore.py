@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.restore_records import (
     MAX_BATCHES,
@@ -20,10 +19,9 @@ from pegel_broker.replication.results import PartitionProduceResult
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 
 
-@handles(ApiKey.RESTORE_RECORDS)
-async def restore_records(request: Request) -> RestoreRecordsResponse:
+@handles(RestoreRecordsRequest)
+async def restore_records(request: Request[RestoreRecordsRequest]) -> RestoreRecordsResponse:
     message, replicas = request.message, request.broker.replicas
-    assert isinstance(message, RestoreRecordsRequest)
     records = message.records
     assert records is None or isinstance(records, memoryview)
     why = _refusal(message.topic, records)

@@ -7,6 +7,7 @@ response.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping
+from dataclasses import replace
 from functools import cache
 from typing import Any
 from uuid import UUID
@@ -43,7 +44,9 @@ _NAMES = ("name", "topic", "topic_name", "topic_id")
 class AuthorizedRequest:
     """A request while it is checked against the ACLs. ``message`` is what the handler will see."""
 
-    def __init__(self, authorizer: BrokerAuthorizer, request: Request, handler: Handler) -> None:
+    def __init__(
+        self, authorizer: BrokerAuthorizer, request: Request[Message], handler: Handler[Message]
+    ) -> None:
         self.message: Any = request.message
         self.api_key = request.message.api_key
         self.version = request.version
@@ -115,7 +118,7 @@ class AuthorizedRequest:
         """The handler's response."""
         request = self.request
         if self.message is not request.message:
-            request = request._replace(message=self.message)
+            request = replace(request, message=self.message)
         return self._handler(request)
 
     def refuse(self, operation: Operation, resource: Resource, name: str = CLUSTER_NAME) -> Answer:

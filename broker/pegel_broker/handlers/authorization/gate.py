@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pegel.protocol.schema import Message
 from pegel_broker.handlers.authorization.authorized_request import AuthorizedRequest
 from pegel_broker.handlers.authorization.needs import NEEDS, NoRightNeeded
 from pegel_broker.handlers.authorization.special import SPECIAL
@@ -9,7 +10,9 @@ from pegel_broker.handlers.context import Answer, Handler, Request
 from pegel_broker.security.authorizer import BrokerAuthorizer
 
 
-def answer(authorizer: BrokerAuthorizer, handler: Handler, request: Request) -> Answer:
+def answer(
+    authorizer: BrokerAuthorizer, handler: Handler[Message], request: Request[Message]
+) -> Answer:
     """The response of ``handler``, without anything unauthorized."""
     if request.principal in authorizer.super_users:
         return handler(request)

@@ -7,6 +7,7 @@ need.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from pegel.protocol.api_keys import ApiKey
@@ -76,7 +77,7 @@ def _metadata(asking: AuthorizedRequest, checked: Mapping[str, bool]) -> Answer:
             topic.name = topic.name or None  # a client that used the id does not learn the name
         if asking.version == 0 and not asking.message.topics:
             # In this version, an empty list would request all topics.
-            asking.request = asking.request._replace(version=1)
+            asking.request = replace(asking.request, version=1)
     with_cluster = message.include_cluster_authorized_operations
 
     def finish(answer: Any) -> Message:

@@ -9,12 +9,12 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.state_transaction import (
     StateTransactionRequest,
     StateTransactionResponse,
 )
+from pegel.protocol.schema import Message
 from pegel.protocol.shared_state import OperationKind, resource_of
 from pegel.security.acl.rules import Operation as Right
 from pegel.security.acl.rules import words
@@ -49,8 +49,8 @@ from pegel_controller.addons.locks.transaction import (
 _NOTICED_WITHIN = 0.05
 
 
-@handles(ApiKey.STATE_TRANSACTION)
-async def transact(request: Request) -> StateTransactionResponse:
+@handles(StateTransactionRequest)
+async def transact(request: Request[StateTransactionRequest]) -> StateTransactionResponse:
     try:
         return await without_holding_up(request, _carry_out(request))
     except ControllerMissingError as error:
@@ -59,10 +59,9 @@ async def transact(request: Request) -> StateTransactionResponse:
         )
 
 
-async def _carry_out(request: Request) -> StateTransactionResponse:
+async def _carry_out(request: Request[StateTransactionRequest]) -> StateTransactionResponse:
     message, rights = request.message, StateRights(request)
     access = request.broker.service(StateAccess)
-    assert isinstance(message, StateTransactionRequest)
     try:
         asked = _checked(request, rights)
         locks = locks_of(asked) if message.everywhere else ()
@@ -79,10 +78,9 @@ async def _carry_out(request: Request) -> StateTransactionResponse:
     return response_of(response, rights, [o.limit for o in done])
 
 
-def _checked(request: Request, rights: StateRights) -> ChangeStateRequest:
+def _checked(request: Request[StateTransactionRequest], rights: StateRights) -> ChangeStateRequest:
     """The transaction as controllers know it. Raises StateError."""
     message = request.message
-    assert isinstance(message, StateTransactionRequest)
     compares = tuple(
         StateCompare(c.key, c.target, c.operator, c.number, c.value) for c in message.compares
     )
@@ -108,7 +106,7 @@ def _refusal(error: StateAccessError | StateError) -> StateTransactionResponse:
 
 
 async def _within_rights(
-    request: Request, rights: StateRights, asked: ChangeStateRequest
+    request: Request[Message], rights: StateRights, asked: ChangeStateRequest
 ) -> ChangeStateRequest:
     """The transaction, with what the client may write. Raises StateAccessError, StateError."""
     changes = [o for o in (*asked.success, *asked.failure) if o.kind != OperationKind.GET]
@@ -133,7 +131,7 @@ async def _within_rights(
     return replace(asked, success=success, failure=failure, writable=writable)
 
 
-async def _notice_who_is_gone(request: Request) -> None:
+async def _notice_who_is_gone(request: Request[Message]) -> None:
     """Cancelled if the client has closed its connection, although its request is only read now.
 
     If this broker stood still for long, the client may have given up its place in a queue meanwhile

@@ -13,6 +13,7 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionResponse,
 )
 from pegel.protocol.messages.state_transaction import StateOperation as Operation
+from pegel.protocol.schema import Message
 from pegel.protocol.shared_state import lock_of
 from pegel_broker.addons.locks.handlers.state_rights import StateRights
 from pegel_broker.handlers.context import Request
@@ -35,7 +36,7 @@ REQUEST_ID_MAX = 64
 LIMITS = StateLimits()
 
 
-def request_id_of(request: Request, given: bytes, kind: int = 0) -> bytes:
+def request_id_of(request: Request[Message], given: bytes, kind: int = 0) -> bytes:
     """For the controllers: the id of another user, or of another kind of request, is another one.
 
     Raises:

@@ -14,6 +14,7 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionResponse,
 )
 from pegel.protocol.pre_encoded import EncodedList
+from pegel.protocol.schema import Message
 from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.handlers.state_messages import (
     LIMITS,
@@ -55,7 +56,10 @@ LARGE_WAIT = 2.0
 
 
 async def read_current(
-    request: Request, rights: StateRights, asked: ChangeStateRequest, everywhere: Sequence[str]
+    request: Request[Message],
+    rights: StateRights,
+    asked: ChangeStateRequest,
+    everywhere: Sequence[str],
 ) -> StateTransactionResponse:
     """A linearizable read. ``everywhere``: see ``StateAccess.current``.
 

@@ -12,6 +12,7 @@ from functools import partial
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.fixed_texts import missing_right_text
+from pegel.protocol.schema import Message
 from pegel.protocol.shared_state import OperationKind, resource_of
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource, Right, words
 from pegel_broker.handlers.context import Request
@@ -23,7 +24,7 @@ from pegel_controller.addons.locks.transaction import Sees
 class StateRights:
     """The rights of one request's client. It is ``restricted`` unless it may do everything."""
 
-    def __init__(self, request: Request) -> None:
+    def __init__(self, request: Request[Message]) -> None:
         authorizer, principal = request.broker.authorizer, request.principal
         self._request = request
         self._authorizer = authorizer

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.state_session import (
     StateSessionData,
     StateSessionRequest,
     StateSessionResponse,
 )
+from pegel.protocol.schema import Message
 from pegel.protocol.shared_state import SessionRequestKind
 from pegel.security.acl.rules import Operation as Right
 from pegel_broker.addons.locks.access import StateAccess, StateAccessError
@@ -38,8 +38,8 @@ from pegel_controller.addons.locks.messages import (
 from pegel_controller.addons.locks.shared_state import state_of
 
 
-@handles(ApiKey.STATE_SESSION)
-async def session(request: Request) -> StateSessionResponse:
+@handles(StateSessionRequest)
+async def session(request: Request[StateSessionRequest]) -> StateSessionResponse:
     try:
         return await without_holding_up(request, _carry_out(request))
     except ControllerMissingError as error:
@@ -48,10 +48,9 @@ async def session(request: Request) -> StateSessionResponse:
         )
 
 
-async def _carry_out(request: Request) -> StateSessionResponse:
+async def _carry_out(request: Request[StateSessionRequest]) -> StateSessionResponse:
     message, rights = request.message, StateRights(request)
     state = request.broker.service(StateAccess)
-    assert isinstance(message, StateSessionRequest)
     try:
         check_offered(request.broker.image)
         match message.kind:
@@ -103,7 +102,7 @@ def _session(
 
 
 async def _sessions(
-    request: Request, rights: StateRights, session_id: int
+    request: Request[Message], rights: StateRights, session_id: int
 ) -> list[StateSessionData]:
     """All sessions (or only this one, unless it is 0) that the client may see: at least its own."""
     access = request.broker.service(StateAccess)

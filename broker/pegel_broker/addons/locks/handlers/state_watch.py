@@ -5,7 +5,6 @@ The history in this broker's metadata is the same on all brokers.
 
 from __future__ import annotations
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.watch_state import (
     StateEventData,
@@ -43,10 +42,9 @@ WAIT_MS_MAX = 30_000
 EVENT_BYTES_MAX = 1024 * 1024
 
 
-@handles(ApiKey.WATCH_STATE)
-async def watch(request: Request) -> WatchStateResponse:
+@handles(WatchStateRequest)
+async def watch(request: Request[WatchStateRequest]) -> WatchStateResponse:
     message, broker, clock = request.message, request.broker, request.broker.world.clock
-    assert isinstance(message, WatchStateRequest)
     rights, now = StateRights(request), clock.monotonic()
     reads = ChangeStateRequest((), operations_of(message.reads), ())
     deadline = now + min(max(message.max_wait_ms, 0), WAIT_MS_MAX) / 1000

@@ -11,10 +11,10 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any, NamedTuple
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
+from pegel.protocol.schema import Message
 from pegel.runtime.turns import completed
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.addons.queues.feature import share_groups_offered
@@ -50,10 +50,9 @@ _DONE = _AcknowledgeResult(ErrorCode.NONE)
 AcknowledgeResults = dict[Place, _AcknowledgeResult]
 
 
-@handles(ApiKey.SHARE_FETCH)
-async def share_fetch(request: Request) -> f.ShareFetchResponse:
+@handles(f.ShareFetchRequest)
+async def share_fetch(request: Request[f.ShareFetchRequest]) -> f.ShareFetchResponse:
     message, broker = request.message, request.broker
-    assert isinstance(message, f.ShareFetchRequest)
     if not share_groups_offered(broker.image):
         return f.ShareFetchResponse(error_code=_OFF, error_message=NOT_OFFERED)
     groups = broker.service(Queues).groups
@@ -94,10 +93,11 @@ async def share_fetch(request: Request) -> f.ShareFetchResponse:
     return _fetched(request, owner, deliveries, errors, outcomes)
 
 
-@handles(ApiKey.SHARE_ACKNOWLEDGE)
-async def share_acknowledge(request: Request) -> a.ShareAcknowledgeResponse:
+@handles(a.ShareAcknowledgeRequest)
+async def share_acknowledge(
+    request: Request[a.ShareAcknowledgeRequest],
+) -> a.ShareAcknowledgeResponse:
     message = request.message
-    assert isinstance(message, a.ShareAcknowledgeRequest)
     if not share_groups_offered(request.broker.image):
         return a.ShareAcknowledgeResponse(error_code=_OFF, error_message=NOT_OFFERED)
     owner = message.group_id or "", message.member_id or ""
@@ -131,7 +131,7 @@ async def share_acknowledge(request: Request) -> a.ShareAcknowledgeResponse:
 # -- sessions
 
 
-def _follow(request: Request, owner: Owner, epoch: int) -> None:
+def _follow(request: Request[Message], owner: Owner, epoch: int) -> None:
     """Raises ShareSessionError."""
     if not all(owner):
         raise ShareSessionError(ErrorCode.INVALID_REQUEST)
@@ -145,7 +145,7 @@ def _follow(request: Request, owner: Owner, epoch: int) -> None:
         groups.sessions.follow(owner, epoch, request.peer)
 
 
-def _close(request: Request, owner: Owner) -> None:
+def _close(request: Request[Message], owner: Owner) -> None:
     groups = request.broker.service(Queues).groups
     ended = groups.sessions.close(owner)
     if ended is not None:
@@ -161,7 +161,7 @@ def _forgotten(message: f.ShareFetchRequest) -> list[Place]:
 
 
 def _readable(
-    request: Request, places: Iterable[Place]
+    request: Request[Message], places: Iterable[Place]
 ) -> tuple[list[Place], dict[Place, ErrorCode]]:
     """What the client is authorized to read, and the rest."""
     authorizer, topics = request.broker.authorizer, request.broker.image.topics_by_id
@@ -205,7 +205,7 @@ def _said(topics: Iterable[Any]) -> dict[Place, list[Acknowledgement]]:
 
 
 def _acknowledge(
-    request: Request, owner: Owner, topics: Iterable[Any]
+    request: Request[Message], owner: Owner, topics: Iterable[Any]
 ) -> dict[Place, _AcknowledgeResult | asyncio.Future[ErrorCode]]:
     found: dict[Place, _AcknowledgeResult | asyncio.Future[ErrorCode]] = {}
     message: Any = request.message
@@ -246,11 +246,11 @@ async def _settled(
 # -- responses
 
 
-def _lock_ms(request: Request, owner: Owner) -> int:
+def _lock_ms(request: Request[Message], owner: Owner) -> int:
     return round(request.broker.service(Queues).groups.options(owner[0]).limits.lock_seconds * 1000)
 
 
-def _leader(request: Request, place: Place, leaders: set[int]) -> f.LeaderIdAndEpoch:
+def _leader(request: Request[Message], place: Place, leaders: set[int]) -> f.LeaderIdAndEpoch:
     """Who leads the partition now (KIP-951)."""
     topic = request.broker.image.topics_by_id.get(place[0])
     state = None if topic is None else request.broker.image.partition(topic.name, place[1])
@@ -261,7 +261,7 @@ def _leader(request: Request, place: Place, leaders: set[int]) -> f.LeaderIdAndE
 
 
 def _fetched(
-    request: Request,
+    request: Request[Message],
     owner: Owner,
     deliveries: Mapping[SharePartitionKey, Delivery],
     errors: Mapping[Place, ErrorCode],

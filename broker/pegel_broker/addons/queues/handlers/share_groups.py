@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import Sequence
 from uuid import UUID
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.share_group_describe import (
     Assignment,
@@ -46,10 +45,9 @@ ASSIGNOR = "simple"
 _INITIALIZE_TIMEOUT = 2.0
 
 
-@handles(ApiKey.SHARE_GROUP_HEARTBEAT)
-def heartbeat(request: Request) -> Answer:
+@handles(ShareGroupHeartbeatRequest)
+def heartbeat(request: Request[ShareGroupHeartbeatRequest]) -> Answer:
     message, broker = request.message, request.broker
-    assert isinstance(message, ShareGroupHeartbeatRequest)
     if not share_groups_offered(broker.image):
         return ShareGroupHeartbeatResponse(
             error_code=ErrorCode.UNSUPPORTED_VERSION, error_message=NOT_OFFERED
@@ -68,7 +66,9 @@ def _added_partitions(broker: Broker, group_id: str) -> list[tuple[UUID, int]]:
 
 
 async def _initialize_then_beat(
-    request: Request, message: ShareGroupHeartbeatRequest, added: Sequence[tuple[UUID, int]]
+    request: Request[Message],
+    message: ShareGroupHeartbeatRequest,
+    added: Sequence[tuple[UUID, int]],
 ) -> Message:
     await prepare_persister(request.broker)
     persister = request.broker.service(Queues).groups.persister
@@ -83,7 +83,7 @@ async def _initialize_then_beat(
 
 
 def _beat(
-    request: Request,
+    request: Request[Message],
     message: ShareGroupHeartbeatRequest,
     initialized: Sequence[tuple[UUID, int]] = (),
 ) -> Message | asyncio.Future[Message]:
@@ -100,11 +100,10 @@ def _beat(
     return found
 
 
-@handles(ApiKey.SHARE_GROUP_DESCRIBE)
+@handles(ShareGroupDescribeRequest)
 @stepwise
-def describe(request: Request) -> Steps[Message]:
+def describe(request: Request[ShareGroupDescribeRequest]) -> Steps[Message]:
     message, broker = request.message, request.broker
-    assert isinstance(message, ShareGroupDescribeRequest)
     offered = share_groups_offered(broker.image)
     operations = OPERATIONS_NOT_ASKED
     if message.include_authorized_operations:

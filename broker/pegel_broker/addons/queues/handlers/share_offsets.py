@@ -11,7 +11,6 @@ from typing import Any, TypeVar
 from uuid import UUID
 
 from pegel.errors import PegelError
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import alter_share_group_offsets as a
 from pegel.protocol.messages import delete_share_group_offsets as d
@@ -59,10 +58,11 @@ async def _all(broker: Broker, work: Iterable[Awaitable[T]]) -> list[T]:
 # -- describe
 
 
-@handles(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS)
-async def describe_offsets(request: Request) -> s.DescribeShareGroupOffsetsResponse:
+@handles(s.DescribeShareGroupOffsetsRequest)
+async def describe_offsets(
+    request: Request[s.DescribeShareGroupOffsetsRequest],
+) -> s.DescribeShareGroupOffsetsResponse:
     message, broker = request.message, request.broker
-    assert isinstance(message, s.DescribeShareGroupOffsetsRequest)
     groups = await _all(broker, (_described(broker, asked) for asked in message.groups))
     return s.DescribeShareGroupOffsetsResponse(groups=groups)
 
@@ -199,10 +199,11 @@ async def _change(
     return error, error.message if error else None
 
 
-@handles(ApiKey.ALTER_SHARE_GROUP_OFFSETS)
-async def alter_offsets(request: Request) -> a.AlterShareGroupOffsetsResponse:
+@handles(a.AlterShareGroupOffsetsRequest)
+async def alter_offsets(
+    request: Request[a.AlterShareGroupOffsetsRequest],
+) -> a.AlterShareGroupOffsetsResponse:
     message, broker = request.message, request.broker
-    assert isinstance(message, a.AlterShareGroupOffsetsRequest)
     response = a.AlterShareGroupOffsetsResponse()
     error, why = await _change(broker, message.group_id, lambda: _alter(broker, message, response))
     if error:
@@ -257,10 +258,11 @@ async def _alter(
     return ErrorCode.NONE
 
 
-@handles(ApiKey.DELETE_SHARE_GROUP_OFFSETS)
-async def delete_offsets(request: Request) -> d.DeleteShareGroupOffsetsResponse:
+@handles(d.DeleteShareGroupOffsetsRequest)
+async def delete_offsets(
+    request: Request[d.DeleteShareGroupOffsetsRequest],
+) -> d.DeleteShareGroupOffsetsResponse:
     message, broker = request.message, request.broker
-    assert isinstance(message, d.DeleteShareGroupOffsetsRequest)
     response = d.DeleteShareGroupOffsetsResponse()
     error, why = await _change(broker, message.group_id, lambda: _delete(broker, message, response))
     if error:

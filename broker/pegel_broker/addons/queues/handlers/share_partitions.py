@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_share_partitions import (
     DescribeSharePartitionsRequest,
@@ -13,6 +12,7 @@ from pegel.protocol.messages.describe_share_partitions import (
     SharePartition,
     ShareTopic,
 )
+from pegel.protocol.schema import Message
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
@@ -20,10 +20,11 @@ from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
 
 
-@handles(ApiKey.DESCRIBE_SHARE_PARTITIONS)
-async def describe(request: Request) -> DescribeSharePartitionsResponse:
+@handles(DescribeSharePartitionsRequest)
+async def describe(
+    request: Request[DescribeSharePartitionsRequest],
+) -> DescribeSharePartitionsResponse:
     message = request.message
-    assert isinstance(message, DescribeSharePartitionsRequest)
     return DescribeSharePartitionsResponse(
         topics=[
             await _topic(request, message.group_id, name) for name in dict.fromkeys(message.topics)
@@ -31,7 +32,7 @@ async def describe(request: Request) -> DescribeSharePartitionsResponse:
     )
 
 
-async def _topic(request: Request, group_id: str, name: str) -> ShareTopic:
+async def _topic(request: Request[Message], group_id: str, name: str) -> ShareTopic:
     broker = request.broker
     topic = broker.image.topics_by_name.get(name)
     if topic is None:

@@ -10,7 +10,6 @@ import asyncio
 from collections.abc import Callable
 from typing import Any
 
-from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import delete_share_group_state as d
 from pegel.protocol.messages import initialize_share_group_state as i
@@ -38,7 +37,7 @@ _REFUSED = StateResult(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
 
 
 async def _each(
-    request: Request,
+    request: Request[Message],
     operation: Operation,
     topic_result: Callable[..., Any],
     partition_result: Callable[[Any, StateResult], Any],
@@ -86,8 +85,8 @@ def _result(cls: Callable[..., Any]) -> Callable[[Any, StateResult], Any]:
     return result
 
 
-@handles(ApiKey.READ_SHARE_GROUP_STATE)
-async def read_state(request: Request) -> Message:
+@handles(r.ReadShareGroupStateRequest)
+async def read_state(request: Request[r.ReadShareGroupStateRequest]) -> Message:
     def result(asked: r.PartitionData, answer: StateResult) -> r.PartitionResult:
         entry: r.PartitionResult = _result(r.PartitionResult)(asked, answer)
         if answer.stored is not None:
@@ -114,8 +113,8 @@ async def read_state(request: Request) -> Message:
     )
 
 
-@handles(ApiKey.WRITE_SHARE_GROUP_STATE)
-async def write_state(request: Request) -> Message:
+@handles(w.WriteShareGroupStateRequest)
+async def write_state(request: Request[w.WriteShareGroupStateRequest]) -> Message:
     def write(
         shard: ShareStateShard,
         now: Moment,
@@ -144,8 +143,8 @@ async def write_state(request: Request) -> Message:
     )
 
 
-@handles(ApiKey.INITIALIZE_SHARE_GROUP_STATE)
-async def initialize_state(request: Request) -> Message:
+@handles(i.InitializeShareGroupStateRequest)
+async def initialize_state(request: Request[i.InitializeShareGroupStateRequest]) -> Message:
     def unclean_epoch(key: SharePartitionKey) -> int:
         topic = request.broker.image.topics_by_id.get(key.topic_id)
         if topic is None or not 0 <= key.partition < len(topic.partitions):
@@ -164,8 +163,8 @@ async def initialize_state(request: Request) -> Message:
     )
 
 
-@handles(ApiKey.DELETE_SHARE_GROUP_STATE)
-async def delete_state(request: Request) -> Message:
+@handles(d.DeleteShareGroupStateRequest)
+async def delete_state(request: Request[d.DeleteShareGroupStateRequest]) -> Message:
     return d.DeleteShareGroupStateResponse(
         results=await _each(
             request,
@@ -176,8 +175,8 @@ async def delete_state(request: Request) -> Message:
     )
 
 
-@handles(ApiKey.READ_SHARE_GROUP_STATE_SUMMARY)
-async def read_summary(request: Request) -> Message:
+@handles(s.ReadShareGroupStateSummaryRequest)
+async def read_summary(request: Request[s.ReadShareGroupStateSummaryRequest]) -> Message:
     def result(asked: s.PartitionData, answer: StateResult) -> s.PartitionResult:
         entry: s.PartitionResult = _result(s.PartitionResult)(asked, answer)
         entry.start_offset = -1
