@@ -17,7 +17,8 @@ from pegel.runtime.plurals import counted
 from pegel.security.acl.hosts import canonical
 from pegel_broker.handlers.context import Broker
 from pegel_broker.network.accounting import Accounting
-from pegel_broker.network.connection import ClientConnection, ListenerState
+from pegel_broker.network.channel import ListenerState, Pause
+from pegel_broker.network.connection import ClientConnection
 from pegel_broker.network.metering import Metering
 from pegel_broker.network.receiving import ReceivingMemory
 from pegel_broker.quota.connections import ConnectionRates
@@ -177,7 +178,7 @@ class ClientListener:
         """The metadata has arrived: handle the requests that connections have been waiting with."""
         self.serving = True
         for connection in list(self._connections):
-            connection.resume_reading()
+            connection.end_pause(Pause.STARTING)
 
     def _accept(self, shared: Callable[[], ListenerState]) -> ClientConnection:
         return ClientConnection(shared(), self, self.options.max_request_bytes)
@@ -223,7 +224,7 @@ class ClientListener:
         self._from[address] += 1
         self._strangers[connection] = None
         if not self.serving:
-            connection.pause_reading()
+            connection.begin_pause(Pause.STARTING)
         if delay > 0:
             self.delayed += 1
             connection.mute(delay)
@@ -236,7 +237,7 @@ class ClientListener:
         As in Kafka, limits for all connections together do not apply there: otherwise a crowd of
         clients could cut followers off.
         """
-        return len(self._listeners) > 1 and connection.listener == self.shared.listener
+        return len(self._listeners) > 1 and connection.shared.listener == self.shared.listener
 
     def _delay(self, address: str, connection: ClientConnection) -> float | None:
         """Seconds until a new connection is served; None: it is rejected."""
@@ -335,7 +336,8 @@ class ClientListener:
 
     def _time_to_arrive(self, connection: ClientConnection) -> float:
         """Seconds for its incomplete request. It earns none if it stalls, or holds up others."""
-        if connection.silent_for > PARTIAL_FRAME_TIMEOUT or self.receiving.is_full:
+        silent_for = self.shared.now() - connection.read_at
+        if silent_for > PARTIAL_FRAME_TIMEOUT or self.receiving.is_full:
             return PARTIAL_FRAME_TIMEOUT
         return PARTIAL_FRAME_TIMEOUT + min(connection.partial_bytes / _SLOWEST_RATE, _EARNED_MAX)
 

@@ -40,6 +40,10 @@ class Throttle:
         self.timer, self.ended_at = None, self._now()
         on_over()
 
+    def seconds_since(self, arrived: float) -> float:
+        """How long the latest pause has delayed a request that ``arrived`` at this time."""
+        return self.ended_at - max(self.began_at, arrived) if self.ended_at > arrived else 0.0
+
     def close(self) -> None:
         if self.timer is not None:
             self.timer.cancel()

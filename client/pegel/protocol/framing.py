@@ -62,9 +62,9 @@ class FrameProtocol(asyncio.BufferedProtocol):
 
     # Whether even the first frame of a read may be delayed to another loop iteration. True for
     # client connections, of which there may be thousands; false for connections between nodes.
-    is_patient = False
-    # Connections with the same value wait in one line when the loop is busy; see ``TimeSlice``.
-    line: Hashable = None
+    is_low_priority = False
+    # Connections with the same key wait in one queue when the loop is busy; see ``TimeSlice``.
+    queue_key: Hashable = None
 
     def __init__(self, max_frame_bytes: int = DEFAULT_MAX_FRAME_BYTES) -> None:
         self.max_frame_bytes = max_frame_bytes
@@ -72,12 +72,12 @@ class FrameProtocol(asyncio.BufferedProtocol):
         self.partial_since: float | None = None
         self.transport: asyncio.Transport | None = None
         self._loop: asyncio.AbstractEventLoop  # set by ``on_connected``
-        self._time_slice: TimeSlice
+        self.time_slice: TimeSlice
         self._drain_waiters: list[asyncio.Future[None]] = []
         self._reading_paused = False
         # Complete frames are left in the chunk; nothing more is read until they have been
         # delivered.
-        self._resting = False
+        self._deferred = False
         self._closed = False
         # Bytes [_start, _end) of the chunk have arrived and not been delivered.
         self._chunk = memoryview(b"")
@@ -88,6 +88,11 @@ class FrameProtocol(asyncio.BufferedProtocol):
         # The frame that is being received into its own memory.
         self._frame: memoryview | None = None
         self.partial_bytes = 0
+
+    @property
+    def is_closed(self) -> bool:
+        """Whether either side has closed the connection, or begun to."""
+        return self._closed
 
     # -- overridden by subclasses
 
@@ -154,10 +159,10 @@ class FrameProtocol(asyncio.BufferedProtocol):
         """Undo ``pause_reading``. The loop, not this call, delivers frames already received."""
         if self._reading_paused:
             self._reading_paused = False
-            if self.transport is not None and not self._closed and not self._resting:
+            if self.transport is not None and not self._closed and not self._deferred:
                 if self._frame is not None or self._end > self._start:
-                    self._resting = True  # or the end of the stream could overtake these bytes
-                    self._loop.call_soon(self._go_on, False)
+                    self._deferred = True  # or the end of the stream could overtake these bytes
+                    self._loop.call_soon(self._resume_delivery, False)
                 else:
                     self.transport.resume_reading()
 
@@ -180,7 +185,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
         self._loop = asyncio.get_running_loop()
-        self._time_slice = time_slice_of(self._loop)
+        self.time_slice = time_slice_of(self._loop)
         self.on_connected()
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -223,7 +228,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
             self._end += nbytes
             if self._end == len(self._chunk) <= 2 * nbytes:
                 self._chunk_is_small = True
-            self._hand_out()
+            self._deliver_frames()
             return
         self.partial_bytes += nbytes
         # While reading is paused, a complete frame waits here. Nothing can arrive after it, because
@@ -233,12 +238,12 @@ class FrameProtocol(asyncio.BufferedProtocol):
             if self._reading_paused:
                 self._keep_for_later(frame)
             elif (
-                self.is_patient
+                self.is_low_priority
                 and len(frame) <= _LARGEST_CHUNK_BYTES  # not larger than a chunk
-                and self._time_slice.is_over(had_some=False)
+                and self.time_slice.is_over(was_served=False)
             ):
                 self._keep_for_later(frame)
-                self._yield_to_others(had_some=False)
+                self._yield_to_others(was_served=False)
             elif not self._closed:
                 self.partial_since = None
                 self.on_frame(frame)
@@ -265,13 +270,13 @@ class FrameProtocol(asyncio.BufferedProtocol):
         chunk[: len(rest)] = rest
         self._chunk, self._start, self._end = chunk, 0, len(rest)
 
-    def _hand_out(self, *, is_due: bool = False) -> None:
+    def _deliver_frames(self, *, is_due: bool = False) -> None:
         """Deliver all complete frames in the chunk, unless that takes too long.
 
         If this connection ``is_due``, at least one frame is delivered.
         """
-        had_some, may_wait = False, self.is_patient and not is_due
-        while not self._closed and not self._reading_paused and not self._resting:
+        was_served, may_wait = False, self.is_low_priority and not is_due
+        while not self._closed and not self._reading_paused and not self._deferred:
             chunk, start = self._chunk, self._start
             arrived = self._end - start
             if arrived < 4:
@@ -285,15 +290,15 @@ class FrameProtocol(asyncio.BufferedProtocol):
                 if size > _OWN_MEMORY_BYTES:
                     self._receive_directly(size)
                 break
-            if (had_some or may_wait) and self._time_slice.is_over(had_some=had_some):
-                self._yield_to_others(had_some=had_some)
+            if (was_served or may_wait) and self.time_slice.is_over(was_served=was_served):
+                self._yield_to_others(was_served=was_served)
                 return
-            had_some = True
+            was_served = True
             # Advance first: the receiver may pause, close or raise.
             self._start = start + 4 + size
             self.partial_since = None
             self.on_frame(chunk[start + 4 : start + 4 + size])
-        if self._closed or self._reading_paused or self._resting or self.partial_since is not None:
+        if self._closed or self._reading_paused or self._deferred or self.partial_since is not None:
             return
         if self._frame is not None or self._end > self._start:
             self.partial_since = self._time()
@@ -302,21 +307,24 @@ class FrameProtocol(asyncio.BufferedProtocol):
         """Seconds, by the clock of the owner that compares them with ``partial_since``."""
         return 0.0
 
-    def _yield_to_others(self, *, had_some: bool) -> None:
+    def _yield_to_others(self, *, was_served: bool) -> None:
         """Let other work run, then continue here."""
         if self.transport is not None and not self._closed and not self._reading_paused:
             self.transport.pause_reading()
-        self._resting = True
+        self._deferred = True
         self.partial_since = None  # the delay is ours
-        self._time_slice.rest(
-            self._go_on, had_some=had_some, is_patient=self.is_patient, line=self.line
+        self.time_slice.defer(
+            self._resume_delivery,
+            was_served=was_served,
+            is_low_priority=self.is_low_priority,
+            queue_key=self.queue_key,
         )
 
-    def _go_on(self, is_due: bool = True) -> None:
-        self._resting = False
+    def _resume_delivery(self, is_due: bool = True) -> None:
+        self._deferred = False
         if self.transport is not None and not self._closed and not self._reading_paused:
             self.transport.resume_reading()
-            self._hand_out(is_due=is_due)
+            self._deliver_frames(is_due=is_due)
 
     def _receive_directly(self, size: int) -> None:
         memory = unfilled(size) if self.may_allocate(size) else _map(size)

@@ -10,14 +10,14 @@ from weakref import WeakValueDictionary
 # Maximum time (seconds) to process received frames before other work runs. A chunk can contain a
 # thousand small requests: without this limit, a few busy clients would delay a broker's heartbeats,
 # and it would lose its leaderships.
-HAND_OUT_SECONDS = 0.005
+BUSY_SECONDS = 0.005
 # A thousand connections with one request each cause as much work. But requests that are handled
 # together are written and replicated together, so these get more time, though not as much as
 # heartbeats could spare.
 QUIET_SECONDS = 0.05
 
-# The callbacks that wait in each line. The line whose turn is next comes first.
-_Lines = OrderedDict[Hashable, deque[Callable[[], None]]]
+# The callbacks that wait in each queue. The queue whose turn is next comes first.
+_Queues = OrderedDict[Hashable, deque[Callable[[], None]]]
 
 
 class TimeSlice:
@@ -37,65 +37,71 @@ class TimeSlice:
         self._began_at = 0.0
         # Callbacks for the next iteration, from connections that had time in this one and from
         # those that had none.
-        self._busy: _Lines = OrderedDict()
-        self._quiet: _Lines = OrderedDict()
-        # Connections between nodes have a line of their own. Behind hundreds of busy clients, their
+        self._busy: _Queues = OrderedDict()
+        self._quiet: _Queues = OrderedDict()
+        # Connections between nodes have their own queues. Behind hundreds of busy clients, their
         # heartbeats would wait for seconds, and the controllers would lose their leader.
-        self._urgent: _Lines = OrderedDict()
+        self._urgent: _Queues = OrderedDict()
 
-    def is_over(self, *, had_some: bool) -> bool:
-        """Whether a connection, which has had some of this iteration or not, should wait."""
+    def is_over(self, *, was_served: bool) -> bool:
+        """Whether a connection should wait; sooner if it ``was_served`` in this iteration."""
         now = self._loop.time()
         if not self._began:
             self._began, self._began_at = True, now
             self._loop.call_soon(self._end)
-        return now > self._began_at + (HAND_OUT_SECONDS if had_some else QUIET_SECONDS)
+        return now > self._began_at + (BUSY_SECONDS if was_served else QUIET_SECONDS)
 
-    def rest(
+    def defer(
         self,
-        go_on: Callable[[], None],
+        resume: Callable[[], None],
         *,
-        had_some: bool,
-        is_patient: bool = True,
-        line: Hashable = None,
+        was_served: bool,
+        is_low_priority: bool = True,
+        queue_key: Hashable = None,
     ) -> None:
-        """Call ``go_on`` in another iteration; for connections that ``is_over`` told to wait.
+        """Call ``resume`` in another iteration; for connections that ``is_over`` told to wait.
 
-        Lines take turns, however many connections wait in each. So the hundreds of connections of
+        Queues take turns, however many connections wait in each. So the hundreds of connections of
         one busy application delay another application no more than a single connection would.
         """
-        patient = self._busy if had_some else self._quiet
-        (patient if is_patient else self._urgent).setdefault(line, deque()).append(go_on)
+        queues = self._urgent
+        if is_low_priority:
+            queues = self._busy if was_served else self._quiet
+        queues.setdefault(queue_key, deque()).append(resume)
 
-    def after_others(self, go_on: Callable[[], None], *, is_patient: bool, line: Hashable) -> None:
-        """Like ``rest``, but the loop first looks for input, however much time is left."""
+    def after_others(
+        self, resume: Callable[[], None], *, is_low_priority: bool, queue_key: Hashable
+    ) -> None:
+        """Like ``defer``, but the loop first looks for input, however much time is left."""
 
-        def get_in_line() -> None:
-            self.is_over(had_some=True)  # begins a slice, whose end serves the lines
-            self.rest(go_on, had_some=True, is_patient=is_patient, line=line)
+        def enqueue() -> None:
+            self.is_over(was_served=True)  # begins a slice, whose end serves the queues
+            self.defer(
+                resume, was_served=True, is_low_priority=is_low_priority, queue_key=queue_key
+            )
 
-        self._loop.call_soon(get_in_line)
+        self._loop.call_soon(enqueue)
 
     def _end(self) -> None:
         self._began = False
         if self._urgent:
-            self._call(self._urgent, had_some=True)
+            self._call(self._urgent, was_served=True)
         if self._busy:
             self._began_at = self._loop.time()
-            self._call(self._busy, had_some=True)
+            self._call(self._busy, was_served=True)
         if self._quiet:  # a long request of a busy connection must not use up their time
             self._began_at = self._loop.time()
-            self._call(self._quiet, had_some=False)
+            self._call(self._quiet, was_served=False)
 
-    def _call(self, lines: _Lines, *, had_some: bool) -> None:
+    def _call(self, queues: _Queues, *, was_served: bool) -> None:
         served: Hashable = None
-        while lines and not self.is_over(had_some=had_some):
-            served, waiting = next(iter(lines.items()))
+        while queues and not self.is_over(was_served=was_served):
+            served, waiting = next(iter(queues.items()))
             if len(waiting) == 1:
-                del lines[served]
+                del queues[served]
             waiting.popleft()()
-        if served in lines:
-            lines.move_to_end(served)
+        if served in queues:
+            queues.move_to_end(served)
 
 
 # By the loop's id. Each ``TimeSlice`` keeps its loop alive, and the connections keep the

@@ -165,14 +165,16 @@ async def test_a_long_filter_counts_as_waiting_until_it_is_answered(monkeypatch)
     async with unhurried_node() as node:
         client = await node.connect()
         await _load_coordinators(client)
-        (connection,) = (one for one in node.node.listener._connections if one._client_id == "raw")
+        (connection,) = (
+            one for one in node.node.listener._connections if one.sender.client.name == "raw"
+        )
 
         def candidates(*_: object, **__: object) -> list[str]:
-            counted.append(connection._receiving._queued_bytes)
+            counted.append(connection.shared.receiving._queued_bytes)
             return []
 
         monkeypatch.setattr(handlers, "_candidates", candidates)
         request = ListTransactionsRequest(producer_id_filters=range(50_000))
         await client.ask(request, 1, ListTransactionsResponse)
         assert min(counted) > 8 * 50_000
-        assert connection._receiving._queued_bytes == 0
+        assert connection.shared.receiving._queued_bytes == 0

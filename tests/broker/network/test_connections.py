@@ -26,8 +26,8 @@ from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.schema import Message
 from pegel_broker.log.directory import log_directory
-from pegel_broker.network import connection as connection_module
 from pegel_broker.network import listener as listener_module
+from pegel_broker.network import responses as responses_module
 
 
 async def _still_serves(client: RawClient) -> None:
@@ -68,21 +68,21 @@ async def test_reading_stops_at_the_limit_of_requests_in_flight() -> None:
         client = await node.connect()
         listener = node.node.listener
         assert listener is not None
-        count = connection_module.MAX_IN_FLIGHT + 100
+        count = responses_module.MAX_IN_FLIGHT + 100
         for _ in range(count):
             await client.send(fetch_request("t", 0, max_wait_ms=60_000), 12)
         connections = list(listener._connections)
         async with asyncio.timeout(120):
-            while max(c.in_flight for c in connections) < connection_module.MAX_IN_FLIGHT:
+            while max(c.in_flight for c in connections) < responses_module.MAX_IN_FLIGHT:
                 await asyncio.sleep(0.001)
         for _ in range(50):
             await asyncio.sleep(0.001)
-        assert max(c.in_flight for c in connections) <= connection_module.MAX_IN_FLIGHT + 100
+        assert max(c.in_flight for c in connections) <= responses_module.MAX_IN_FLIGHT + 100
         other = await node.connect()
         assert (await produce(other, "t", records(b"a"))).error_code == 0
-        for _ in range(connection_module.MAX_IN_FLIGHT):
+        for _ in range(responses_module.MAX_IN_FLIGHT):
             await client.receive(FetchResponse, 12)
-        for _ in range(count - connection_module.MAX_IN_FLIGHT):
+        for _ in range(count - responses_module.MAX_IN_FLIGHT):
             await client.receive(FetchResponse, 12)  # they find the record at once
 
 
@@ -90,7 +90,7 @@ async def test_the_pipelined_requests_of_all_connections_are_limited(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Answering thousands in one iteration would delay the broker's heartbeats."""
-    monkeypatch.setattr(connection_module, "MAX_AHEAD", 40)
+    monkeypatch.setattr(responses_module, "MAX_AHEAD", 40)
     clients, each = 5, 30
 
     async with running_node() as node:
@@ -313,7 +313,7 @@ async def test_an_error_in_a_response_closes_only_its_connection(
 ) -> None:
     """Responses are sent while an acknowledgement is processed, and others wait for the same
     one."""
-    encode, failed = connection_module.encode_response, []
+    encode, failed = responses_module.encode_response, []
 
     def failing(message: Message, *more: int) -> object:
         if isinstance(message, ProduceResponse) and not failed:
@@ -323,7 +323,7 @@ async def test_an_error_in_a_response_closes_only_its_connection(
 
     async with running_node() as node:
         await node.create("t")
-        monkeypatch.setattr(connection_module, "encode_response", failing)
+        monkeypatch.setattr(responses_module, "encode_response", failing)
         first, second = await node.connect(), await node.connect()
         for client in (first, second):
             await client.send(produce_request("t", records(b"a")), 9)
@@ -500,7 +500,7 @@ async def test_producers_wait_in_the_line_of_their_topic_and_others_by_client_id
         await tool.ask(ApiVersionsRequest(), 0, ApiVersionsResponse)
         listener = node.node.components().listener
         assert listener is not None
-        assert [one.line for one in listener._connections][-4:] == [
+        assert [one.queue_key for one in listener._connections][-4:] == [
             "t",
             "t",
             "other",

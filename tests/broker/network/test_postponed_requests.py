@@ -13,9 +13,9 @@ from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 from pegel.protocol.time_slice import TimeSlice
 from pegel_broker.handlers import metadata
-from pegel_broker.network import connection
+from pegel_broker.network import requests
 
-MANY = connection.OWN_TURN_BYTES // 200
+MANY = requests.OWN_TURN_BYTES // 200
 
 
 def _frames(*sizes):
@@ -31,7 +31,7 @@ def _frames(*sizes):
 @pytest.fixture
 def events(monkeypatch):
     """The size of each handled request, and "turn" in the turn after each decoding."""
-    found, decode, respond = [], connection.decode_request, metadata._respond
+    found, decode, respond = [], requests.decode_request, metadata._respond
 
     def decoded(*arguments):
         asyncio.get_running_loop().call_soon(found.append, "turn")
@@ -41,7 +41,7 @@ def events(monkeypatch):
         found.append(len(message.topics))
         return respond(request, message, checked)
 
-    monkeypatch.setattr(connection, "decode_request", decoded)
+    monkeypatch.setattr(requests, "decode_request", decoded)
     monkeypatch.setattr(metadata, "_respond", handled)
     return found
 
@@ -96,11 +96,11 @@ async def test_only_a_few_decoded_requests_wait(events, waiting):
     async with unhurried_node() as node:
         for _ in range(2):  # Requests of closed connections give their places back.
             events.clear()
-            for _ in range(connection.MAX_POSTPONED + 2):
+            for _ in range(requests.MAX_POSTPONED + 2):
                 client = await node.connect()
                 await client.write(_frames(MANY))
-            await until(lambda: events.count("turn") == connection.MAX_POSTPONED + 2)
-            assert (len(waiting), events.count(MANY)) == (connection.MAX_POSTPONED, 2)
+            await until(lambda: events.count("turn") == requests.MAX_POSTPONED + 2)
+            assert (len(waiting), events.count(MANY)) == (requests.MAX_POSTPONED, 2)
             for one in list(node.node.listener._connections):
                 one.abort()
             while waiting:
@@ -109,7 +109,7 @@ async def test_only_a_few_decoded_requests_wait(events, waiting):
 
 @pytest.mark.interpreted
 async def test_a_waiting_request_counts_towards_the_memory_for_requests(waiting):
-    async with running_node(queued_max_request_bytes=connection.OWN_TURN_BYTES) as node:
+    async with running_node(queued_max_request_bytes=requests.OWN_TURN_BYTES) as node:
         first, second = await node.connect(), await node.connect()
         await first.write(_frames(MANY))
         await until(lambda: waiting)

@@ -20,7 +20,7 @@ from pegel.protocol.framing import FrameProtocol
 @pytest.fixture(autouse=True)
 def _no_rest(monkeypatch: pytest.MonkeyPatch) -> None:
     """Frames are delivered at once, however slow the machine is."""
-    monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 1e9)
+    monkeypatch.setattr(time_slice, "BUSY_SECONDS", 1e9)
     monkeypatch.setattr(time_slice, "QUIET_SECONDS", 1e9)
 
 
@@ -175,7 +175,7 @@ async def test_other_work_runs_between_many_small_frames(
 ) -> None:
     """A broker that handles a thousand requests in one iteration misses its heartbeats and its
     lease."""
-    monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 0.0)  # every frame takes longer than that
+    monkeypatch.setattr(time_slice, "BUSY_SECONDS", 0.0)  # every frame takes longer than that
 
     bodies = [b"%d" % n for n in range(10)]
     protocol = Collector()
@@ -199,7 +199,7 @@ async def test_busy_connections_share_the_time_and_a_quiet_one_does_not_wait(
 ) -> None:
     """Hundreds of them, with a moment for each, delay a broker's heartbeats as much as a single
     one."""
-    monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 0.0)
+    monkeypatch.setattr(time_slice, "BUSY_SECONDS", 0.0)
 
     busy = [Collector() for _ in range(20)]
     for protocol in busy:
@@ -230,13 +230,13 @@ async def test_a_crowd_in_one_line_does_not_hold_up_another_line(
 ) -> None:
     """Time is counted in frames here, and a turn has room for five."""
     crowd, other = [Collector() for _ in range(300)], Collector()
-    other.line = "quiet"
+    other.queue_key = "quiet"
 
     def handled() -> int:
         return sum(len(protocol.frames) for protocol in (*crowd, other))
 
     with monkeypatch.context() as patch:
-        patch.setattr(time_slice, "HAND_OUT_SECONDS", 4)
+        patch.setattr(time_slice, "BUSY_SECONDS", 4)
         patch.setattr(asyncio.get_running_loop(), "time", handled)
         for protocol in (*crowd, other):
             connected(protocol)
@@ -257,7 +257,7 @@ async def test_many_quiet_connections_share_the_time_and_nodes_do_not_wait(
 
     clients = [Collector() for _ in range(100)]
     for client in clients:
-        client.is_patient = True
+        client.is_low_priority = True
         connected(client)
         feed(client, framed(b"x" * size), 1 << 16)
 
@@ -281,7 +281,7 @@ async def test_a_complete_request_that_waits_does_not_time_out(
 ) -> None:
     monkeypatch.setattr(time_slice, "QUIET_SECONDS", -1.0)
     client = Collector()
-    client.is_patient = True
+    client.is_low_priority = True
     connected(client)
     feed(client, framed(b"in two pieces"), 8)
     assert client.frames == []
@@ -292,7 +292,7 @@ async def test_a_complete_request_that_waits_does_not_time_out(
 def test_slow_requests_of_one_connection_leave_time_for_quiet_ones_and_for_nodes(
     monkeypatch: pytest.MonkeyPatch, is_node: bool
 ) -> None:
-    monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 1.0)
+    monkeypatch.setattr(time_slice, "BUSY_SECONDS", 1.0)
     monkeypatch.setattr(time_slice, "QUIET_SECONDS", 1.0)
 
     class Loop:
@@ -310,12 +310,14 @@ def test_slow_requests_of_one_connection_leave_time_for_quiet_ones_and_for_nodes
 
     def take_long() -> None:
         loop.now += 5.0
-        shared.rest(take_long, had_some=True)
+        shared.defer(take_long, was_served=True)
 
-    shared.is_over(had_some=True)
+    shared.is_over(was_served=True)
     take_long()
     for number in range(10):
-        shared.rest(partial(served.append, number), had_some=is_node, is_patient=not is_node)
+        shared.defer(
+            partial(served.append, number), was_served=is_node, is_low_priority=not is_node
+        )
     loop.next()
     assert served == list(range(10))
 
@@ -324,7 +326,7 @@ def test_slow_requests_of_one_connection_leave_time_for_quiet_ones_and_for_nodes
 async def test_a_pause_while_others_are_served_is_respected(
     monkeypatch: pytest.MonkeyPatch, *, resumed_first: bool
 ) -> None:
-    monkeypatch.setattr(time_slice, "HAND_OUT_SECONDS", 0.0)
+    monkeypatch.setattr(time_slice, "BUSY_SECONDS", 0.0)
     protocol = Collector()
     transport = connected(protocol)
     feed(protocol, framed(*[b"x"] * 10), 1 << 16)

@@ -20,7 +20,7 @@ from dev.fuzz.lives import Turn, again, life, lives
 from dev.fuzz.targets import TARGETS, BrokerTarget, ControllerTarget, HttpTarget
 from dev.support.tiers import marked
 from pegel.protocol.framing import FrameProtocol
-from pegel_broker.network import connection
+from pegel_broker.network import requests
 
 FRAMES = 1_500
 CORPUS = [
@@ -79,8 +79,8 @@ def test_a_broken_handler_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
             raise ZeroDivisionError
         return honest(frame)
 
-    honest = connection.read_request_header
-    monkeypatch.setattr(connection, "read_request_header", handle)
+    honest = requests.read_request_header
+    monkeypatch.setattr(requests, "read_request_header", handle)
     for seed in range(20):
         with pytest.raises(FuzzError, match="ZeroDivisionError") as failed:
             run_life("broker", seed, 300)
@@ -133,8 +133,8 @@ def test_a_frame_that_hangs_is_interrupted_and_can_be_repeated_with_one_command(
         return honest(frame)
 
     tasks = []
-    honest = connection.read_request_header
-    monkeypatch.setattr(connection, "read_request_header", handle)
+    honest = requests.read_request_header
+    monkeypatch.setattr(requests, "read_request_header", handle)
     monkeypatch.setattr(limits, "FRAME_CPU_SECONDS_MAX", 0.25)
     lived = life(Turn("broker", 0))
     assert lived.figures is None
@@ -156,8 +156,8 @@ def test_memory_kept_over_a_life_is_detected(monkeypatch: pytest.MonkeyPatch) ->
         return honest(frame)
 
     kept: list[mmap.mmap] = []
-    honest = connection.read_request_header
-    monkeypatch.setattr(connection, "read_request_header", handle)
+    honest = requests.read_request_header
+    monkeypatch.setattr(requests, "read_request_header", handle)
     with pytest.raises(FuzzError, match="grew by"):
         run_life("broker", 0, 1_000)
 

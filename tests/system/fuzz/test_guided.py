@@ -13,7 +13,7 @@ import pytest
 from dev.fuzz import guided
 from dev.fuzz.campaign import FuzzError
 from dev.fuzz.inputs import Player
-from pegel_broker.network import connection
+from pegel_broker.network import requests
 
 pytestmark = pytest.mark.ci
 
@@ -58,14 +58,14 @@ async def test_examples_reach_the_target_and_it_is_replaced(target: str) -> None
 
 def test_an_error_hidden_by_the_target_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     hostile = b"\0\x12\0\0\0\0\0\1\xff\xff"
-    honest = connection.read_request_header
+    honest = requests.read_request_header
 
     def handle(frame):
         if frame == hostile:
             raise ZeroDivisionError
         return honest(frame)
 
-    monkeypatch.setattr(connection, "read_request_header", handle)
+    monkeypatch.setattr(requests, "read_request_header", handle)
     with pytest.raises(FuzzError, match="ZeroDivisionError"):
         _play("broker", [hostile])
     assert logging.getLogger("pegel").propagate
@@ -85,12 +85,12 @@ def test_a_failed_input_is_kept_and_can_be_repeated_with_one_command(
     assert told.endswith(f"python -m dev.fuzz.guided broker --play {file}")
     assert guided.play("broker", [file]) == ""
 
-    honest = connection.read_request_header
+    honest = requests.read_request_header
 
     def broken(frame):
         if frame == file.read_bytes():
             raise ZeroDivisionError
         return honest(frame)
 
-    monkeypatch.setattr(connection, "read_request_header", broken)
+    monkeypatch.setattr(requests, "read_request_header", broken)
     assert "ZeroDivisionError" in guided.play("broker", [file])
