@@ -13,7 +13,7 @@ from click.testing import CliRunner
 from dev.measure.figures import __main__ as command
 from dev.measure.figures import publish, tables
 from dev.measure.figures.applications import figures_in
-from dev.measure.figures.catalogue import FIGURES, SECTIONS, TABLES
+from dev.measure.figures.catalogue import FIGURES, LARGE_MOVE, SECTIONS, SINGLE_MOVE, TABLES
 from dev.measure.figures.kafka_tools import consumer_rate, producer_rate
 from dev.measure.figures.machine import OtherLoad
 from dev.measure.figures.measuring import PARTS
@@ -58,15 +58,17 @@ def test_the_published_tables_and_the_plot_are_those_of_the_result_file():
 
 
 def test_the_pages_include_every_table():
-    readme, page = (path.read_text(encoding="utf-8") for path in publish.PAGES)
+    readme, page, sizing = (path.read_text(encoding="utf-8") for path in publish.PAGES)
     assert "<!-- figures: summary -->" in readme
+    assert "<!-- figures: rebuild -->" in sizing
     assert [name for name in (*TABLES, "run") if f"<!-- figures: {name} -->" not in page] == []
     ElementTree.parse(publish.PLOT)
 
 
 def test_the_result_file_has_five_rounds_of_whole_tables_from_a_quiet_machine():
     result = Result.read()
-    assert result.figures.keys() == BY_KEY.keys()
+    awaiting_first_run = {figure.key for figure in TABLES["history"]}
+    assert result.figures.keys() | awaiting_first_run == BY_KEY.keys()
     for run in result.runs:
         for table in TABLES.values():
             assert len({f.key in run.figures for f in table}) == 1
@@ -147,16 +149,52 @@ def test_a_short_burst_before_a_part_is_waited_out(monkeypatch, busy_looks, is_r
     assert bool(command._wait_for_quiet()) is is_refused
 
 
-def test_the_summary_has_eight_rows_and_a_link_for_each_loss_even_if_pegel_loses_everything():
+def test_the_summary_has_nine_rows_and_a_link_for_each_loss_even_if_pegel_loses_everything():
     lost = {
         f.key: ([0.5 if f.more_is_better else 2.0], *[[1.0]] * (len(f.systems) - 1))
         for f in FIGURES
     }
+    lost["read"] = ([0.1], [1.0])
     page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result_with(**lost))
     rows = [line for line in page.splitlines() if line.startswith("|")][2:]
-    assert len(rows) == 8
+    assert len(rows) == 9
     assert re.findall(r"acks=(\w+)", "".join(rows[:3])) == ["0", "1", "all"]
     assert len(set(re.findall(r"\[(.+)\]\(.+#", page))) == len(FIGURES)
+
+
+@pytest.mark.parametrize("worst", ["tools-write-cpu", "start"])
+def test_the_summary_ends_with_the_worst_loss_to_kafka_and_has_it_once(worst):
+    result = result_with(
+        read=([1.0], [2.0]), client_send=([1.0], [9.0], [9.0]), **{worst: ([3.0], [1.0])}
+    )
+    page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result)
+    rows = [line for line in page.splitlines() if line.startswith("|")]
+    assert [row for row in rows if "**" in row] == rows[-1:]
+    assert BY_KEY[worst].title in rows[-1]
+
+
+def test_only_a_clear_advantage_counts_as_a_win():
+    result = result_with(
+        start=([1.0], [2.0]),
+        memory=([1.0, 9.0], [20.0, 21.0]),
+        read=([5.0, 20.0], [9.0, 11.0]),
+        tools_read=([5.0, 20.0], [9.0, 11.0]),
+        tools_write=([5.0, 50.0], [9.0, 11.0]),
+        tools_write_cpu=([2.0], [1.0]),
+    )
+    text = tables.tally(result)
+    assert f"wins 2, ties {len(FIGURES) - 3} and loses 1" in text
+    assert re.findall(r"(\w+) \((\d+)\)", text) == [
+        ("equal", str(len(FIGURES) - 6)),
+        ("overlap", "2"),
+        ("decide", "1"),
+    ]
+
+
+def test_the_time_for_a_rebuild_follows_from_pegels_moves():
+    result = result_with(**{SINGLE_MOVE.key: ([42.0], [1.0]), LARGE_MOVE.key: ([6.0], [1.0])})
+    page = tables.fill("<!-- figures: rebuild -->\n<!-- end -->", result)
+    assert "100 GB take 10 minutes in batches of 16 KB, and 70 minutes" in page
 
 
 def test_each_table_stands_in_the_section_that_its_losses_link_to():
@@ -215,11 +253,11 @@ def test_the_summary_has_every_figure_in_which_pegel_loses():
     result = result_with(
         read=([100.0], [150.0]), tools_write_cpu=([6.0], [3.0]), tools_read=([9.0], [3.0])
     )
-    assert re.findall(r"\[(.+)\]\(.+#(.+)\)", tables.losses(result)) == [
+    assert re.findall(r"\[(.+)\]\(.+#(.+)\)", tables.tally(result)) == [
         (BY_KEY["read"].title, "batches"),
         (BY_KEY["tools-write-cpu"].title, "with-kafkas-own-load-tools"),
     ]
-    assert "loses" not in tables.losses(result_with())
+    assert "loses at" not in tables.tally(result_with())
     text = tables.table([BY_KEY["read"], BY_KEY["tools-write-cpu"]], result)
     assert "**1.5 × slower**" in text
     assert "**2.0 × more**" in text
@@ -227,7 +265,7 @@ def test_the_summary_has_every_figure_in_which_pegel_loses():
 
 def test_a_close_result_is_not_told_in_pegels_favour():
     result = result_with(read=([92.0, 93.0], [99.0, 101.0]), tools_read=([5.0, 20.0], [9.0, 11.0]))
-    assert BY_KEY["read"].title in tables.losses(result)
+    assert BY_KEY["read"].title in tables.tally(result)
     assert "**1.1 × slower**" in tables.table([BY_KEY["read"]], result)
     assert "faster, but the ranges overlap" in tables.table([BY_KEY["tools-read"]], result)
 
@@ -243,7 +281,7 @@ def test_values_are_converted_to_the_unit_of_their_figure():
 )
 def test_a_round_without_an_exact_figure_is_not_published(spoiled):
     rows = [replace(r, **spoiled) if r.workload == "failover" else r for r in rows_of_one_round()]
-    with pytest.raises(IncompleteError, match="pegel, leader killed"):
+    with pytest.raises(IncompleteError, match="pegel, leader's process killed"):
         values_of(rows, rounds=1)
 
 

@@ -8,6 +8,7 @@ from functools import partial
 
 ACKS = ("0", "1", "all")
 BATCH_BYTES = {"16 KB": 16_384, "1 MB": 1_000_000}
+ROUND_TRIP_MS = 20  # of the distant move
 # Who is compared: the names in the bench, and in the tables. Ours comes first.
 BROKERS = {"pegel": "Pegel", "kafka": "Apache Kafka"}
 CLIENTS = {"pegel": "Pegel's client", "librdkafka": "confluent-kafka", "aiokafka": "aiokafka"}
@@ -177,6 +178,35 @@ def _application(name: str) -> tuple[Figure, ...]:
     )
 
 
+def _history(load: str, name: str, unit: str, title: str, phrase: str) -> Figure:
+    better, worse = ("less", "more") if name.startswith("cpu") else ("faster", "slower")
+    return Figure(
+        f"history-{load}-{name}",
+        title,
+        "history",
+        {"load": load},
+        (name,),
+        unit,
+        better=better,
+        worse=worse,
+        phrase=phrase,
+    )
+
+
+def _move(load: str, what: str) -> Figure:
+    return _history(load, "s_per_gb", "s/GB", f"moving a replica of {what}", f"moving {what}")
+
+
+def _live_write(load: str, beside: str) -> Figure:
+    title = f"a live write beside {beside} of single records: 99th percentile"
+    return _history(load, "p99_ms", "ms", title, f"live writes beside {beside}")
+
+
+# The sizing page derives the time for rebuilding a broker from these two.
+SINGLE_MOVE = _move("move", "single records beside a client")
+LARGE_MOVE = _move("large-move", "16 KB batches beside a client")
+
+
 def _client(doing: str) -> Figure:
     return Figure(
         f"client-{doing}",
@@ -210,6 +240,28 @@ TABLES: dict[str, tuple[Figure, ...]] = {
         _single(acks, percentile, words)
         for acks in ("1", "all")
         for percentile, words in (("p50", "median"), ("p99", "99th percentile"))
+    ),
+    "history": (
+        _history(
+            "replay",
+            "cpu_s_per_gb",
+            "s/GB",
+            "replaying single records: the broker's processor time",
+            "replaying single records",
+        ),
+        _live_write("live-replay", "a replay"),
+        SINGLE_MOVE,
+        _live_write("move", "a move"),
+        _move("far-move", f"single records beside a client, with a {ROUND_TRIP_MS} ms round trip"),
+        _move("idle-move", "single records without a client"),
+        LARGE_MOVE,
+        _history(
+            "compaction",
+            "cpu_us_per_record",
+            "µs",
+            "compacting single records: the broker's processor time for a record",
+            "compacting single records",
+        ),
     ),
     "kafka-tools": (
         Figure(
@@ -246,7 +298,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
     "failures": (
         Figure(
             "leader-killed",
-            "leader killed: longest time without an acknowledgement",
+            "leader's process killed: longest time without an acknowledgement",
             "failover",
             {},
             ("gap_ms",),
@@ -288,6 +340,7 @@ SECTIONS = {
     "batches": "batches",
     "applications": "applications",
     "single": "single-records",
+    "history": "a-history-of-single-records",
     "kafka-tools": "with-kafkas-own-load-tools",
     "failures": "failures",
     "footprint": "start-and-memory",

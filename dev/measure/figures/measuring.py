@@ -9,6 +9,7 @@ from importlib.metadata import version
 
 from dev.measure.figures.applications import applications
 from dev.measure.figures.catalogue import ACKS, BATCH_BYTES, CLIENTS, DOINGS
+from dev.measure.figures.history import history
 from dev.measure.figures.kafka_tools import kafka_tools
 from dev.measure.figures.memory import level_memory
 from pegel.errors import PegelError
@@ -102,6 +103,15 @@ def _footprint(bench: Bench, spec: LoadSpec) -> None:
 
 # Like Pegel, Kafka then frees the pages of a deleted topic before the next measurement.
 _BOTH = Plan(None, ("kafka",), 3, {}, {"log.segment.delete.delay.ms": "1000"}, DEFAULT_HEAP)
+# By default, 15 s of an idle broker's work would count as compaction, and so would
+# clearing a buffer of 128 MiB for each small partition.
+_PROMPT_CLEANER = {"log.cleaner.backoff.ms": "200", "log.cleaner.dedupe.buffer.size": str(8 << 20)}
+_PAIRS = replace(
+    _BOTH,
+    brokers=2,
+    settings=_PROMPT_CLEANER,
+    kafka_settings={**_BOTH.kafka_settings, **_PROMPT_CLEANER},
+)
 _WARM = "Kafka was warmed up until its rate stopped rising."
 _LEVEL = f"{_WARM} Each measurement began with a synced page cache and freshly freed memory."
 PARTS = {
@@ -111,6 +121,7 @@ PARTS = {
     ),
     "batches": Part(("batches",), ((_BOTH, _batches),), _LEVEL, writes_much=True),
     "requests": Part(("single", "kafka-tools"), ((_BOTH, _requests),), _LEVEL, writes_much=True),
+    "history": Part(("history",), ((_PAIRS, history),), "Kafka ran each load twice to warm up."),
     "failures": Part(
         ("failures",), ((replace(_BOTH, separate_roles=True), _impaired), (_BOTH, _failover)), _WARM
     ),

@@ -4,10 +4,20 @@ from __future__ import annotations
 
 import math
 import re
+from collections import Counter
 from collections.abc import Sequence
+from enum import Enum, auto
 from statistics import median
 
-from dev.measure.figures.catalogue import BROKERS, FIGURES, SECTIONS, TABLES, Figure
+from dev.measure.figures.catalogue import (
+    BROKERS,
+    FIGURES,
+    LARGE_MOVE,
+    SECTIONS,
+    SINGLE_MOVE,
+    TABLES,
+    Figure,
+)
 from dev.measure.figures.method import method
 from dev.measure.figures.result import PEGEL, Result, Run
 from pegel_bench.result import summarize
@@ -17,14 +27,25 @@ EQUAL_BELOW = 1.1
 # If the rounds of one system differ by this factor, a ratio would say nothing.
 UNSTEADY_FROM = 5.0
 _PAGE = "docs/reference/performance.md"  # as the README links to it
+_REBUILT_GB = 100
+_UNMEASURED = "No figures are published for this yet; `make figures` measures them."
 _INCLUDED = re.compile(r"(<!-- figures: ([\w-]+) -->\n).*?(<!-- end -->)", re.S)
+
+
+class _Outcome(Enum):
+    """How Pegel does in a comparison. The three in the middle are ties."""
+
+    WIN = auto()
+    OVERLAPPING = auto()
+    EQUAL = auto()
+    UNDECIDED = auto()
+    LOSS = auto()
 
 
 def fill(page: str, result: Result) -> str:
     """Replace what stands between ``<!-- figures: NAME -->`` and ``<!-- end -->``."""
     parts = {name: _with_origin(figures, result) for name, figures in TABLES.items()}
-    headlines = table([figure for figure in FIGURES if figure.is_headline], result)
-    parts |= {"summary": f"{headlines}\n\n{losses(result)}", "run": method(result)}
+    parts |= {"summary": _summary(result), "run": method(result), "rebuild": _rebuild(result)}
     return _INCLUDED.sub(lambda found: f"{found[1]}\n{parts[found[2]]}\n\n{found[3]}", page)
 
 
@@ -42,20 +63,58 @@ def _origin(run: Run) -> str:
     return f"on {run.date} at commit `{run.commit}`"
 
 
-def losses(result: Result) -> str:
-    """A sentence that names every figure in which Pegel loses, with a link to its table."""
+def _summary(result: Result) -> str:
+    """The fixed rows of the README, the worst loss to Apache Kafka, and the tally."""
+    fixed = [figure for figure in FIGURES if figure.is_headline]
+    lost = [f for f in _measured(FIGURES, result) if f.systems is BROKERS and _loses(f, result)]
+    if not lost:
+        return f"{table(fixed, result)}\n\n{tally(result)}"
+    worst = min(lost, key=lambda figure: advantage(figure, result))
+    rows = [*(figure for figure in fixed if figure is not worst), worst]
+    return f"{table(rows, result)}\n\nThe last row is the worst loss to Kafka.\n{tally(result)}"
+
+
+def tally(result: Result) -> str:
+    """Count the wins, ties and losses, and name every loss with a link to its table."""
+    counts = Counter(_outcome(figure, result) for figure in _measured(FIGURES, result))
+    ties = counts.total() - counts[_Outcome.WIN] - counts[_Outcome.LOSS]
+    text = (
+        f"Of the [{counts.total()} published comparisons]({_PAGE}), Pegel "
+        f"**wins {counts[_Outcome.WIN]}, ties {ties} and loses {counts[_Outcome.LOSS]}**.\n"
+        f"In a tie, the medians are about equal ({counts[_Outcome.EQUAL]}), the ranges overlap "
+        f"({counts[_Outcome.OVERLAPPING]}), or the rounds vary too much to decide "
+        f"({counts[_Outcome.UNDECIDED]})."
+    )
     links = [
         f"[{figure.phrase or figure.title}]({_PAGE}#{SECTIONS[name]})"
         for name, figures in TABLES.items()
         for figure in _measured(figures, result)
         if _loses(figure, result)
     ]
-    compared = f"[{len(_measured(FIGURES, result))} published comparisons]({_PAGE})"
-    if not links:
-        return f"Pegel wins or draws all {compared}."
-    *others, last = links
-    named = ",\n".join(others) + f", and\n{last}" if others else last
-    return f"Pegel loses {len(links)} of the {compared}:\n{named}."
+    return f"{text}\nPegel loses at " + ";\n".join(links) + "." if links else text
+
+
+def _outcome(figure: Figure, result: Result) -> _Outcome:
+    if _loses(figure, result):
+        return _Outcome.LOSS
+    if _is_unsteady(figure, result):
+        return _Outcome.UNDECIDED if _overlap(figure, result) else _Outcome.WIN
+    if advantage(figure, result) < EQUAL_BELOW:
+        return _Outcome.EQUAL
+    return _Outcome.OVERLAPPING if _overlap(figure, result) else _Outcome.WIN
+
+
+def _rebuild(result: Result) -> str:
+    if SINGLE_MOVE.key not in result.figures:
+        return _UNMEASURED
+    single, large = (
+        _number(median(result.figures[figure.key][PEGEL]) * _REBUILT_GB / 60)
+        for figure in (SINGLE_MOVE, LARGE_MOVE)
+    )
+    return (
+        f"At the rates measured beside one client, {_REBUILT_GB} GB take {large} minutes in "
+        f"batches of 16 KB, and {single} minutes in batches of one record."
+    )
 
 
 def _measured(figures: Sequence[Figure], result: Result) -> list[Figure]:
@@ -80,6 +139,10 @@ def _overlap(figure: Figure, result: Result) -> bool:
     return min(ours) <= max(theirs) and min(theirs) <= max(ours)
 
 
+def _is_unsteady(figure: Figure, result: Result) -> bool:
+    return any(max(rounds) >= UNSTEADY_FROM * min(rounds) for rounds in _compared(figure, result))
+
+
 def advantage(figure: Figure, result: Result) -> float:
     """The ratio of the medians; above 1 if Pegel's is better."""
     ours, theirs = _compared(figure, result)
@@ -90,7 +153,7 @@ def advantage(figure: Figure, result: Result) -> float:
 def table(figures: Sequence[Figure], result: Result) -> str:
     """The figures must compare the same systems."""
     if not (figures := _measured(figures, result)):
-        return "No figures are published for this yet; `make figures` measures them."
+        return _UNMEASURED
     systems = figures[0].systems
     verdict = "Pegel is" if systems is BROKERS else "beside the better one, Pegel's is"
     lines = [f"| | {' | '.join(systems.values())} | {verdict} |", "|---" * (len(systems) + 2) + "|"]
@@ -107,18 +170,23 @@ def _cell(values: Sequence[float]) -> str:
 
 
 def _verdict(figure: Figure, result: Result) -> str:
-    ratio = advantage(figure, result)
-    if any(max(rounds) >= UNSTEADY_FROM * min(rounds) for rounds in _compared(figure, result)):
-        if _loses(figure, result):
-            return f"**{figure.worse}**; the rounds vary too much for a ratio"
-        verdict = "undecided" if _overlap(figure, result) else f"{figure.better} in every round"
-        return f"{verdict}; the rounds vary too much for a ratio"
-    if ratio >= EQUAL_BELOW:
-        doubt = ", but the ranges overlap" if _overlap(figure, result) else ""
-        return f"{_number(ratio)} × {figure.better}{doubt}"
-    if _loses(figure, result):
-        return f"**{_number(1 / ratio)} × {figure.worse}**"
-    return "about equal"
+    ratio, is_unsteady = advantage(figure, result), _is_unsteady(figure, result)
+    no_ratio = "the rounds vary too much for a ratio"
+    match _outcome(figure, result):
+        case _Outcome.WIN if is_unsteady:
+            return f"{figure.better} in every round; {no_ratio}"
+        case _Outcome.WIN:
+            return f"{_number(ratio)} × {figure.better}"
+        case _Outcome.OVERLAPPING:
+            return f"{_number(ratio)} × {figure.better}, but the ranges overlap"
+        case _Outcome.EQUAL:
+            return "about equal"
+        case _Outcome.UNDECIDED:
+            return f"undecided; {no_ratio}"
+        case _Outcome.LOSS if is_unsteady:
+            return f"**{figure.worse}**; {no_ratio}"
+        case _Outcome.LOSS:
+            return f"**{_number(1 / ratio)} × {figure.worse}**"
 
 
 def _number(value: float) -> str:
