@@ -79,8 +79,10 @@ def _copy_pages(folder: Path) -> None:
 
 def _navigation() -> list[dict[str, object]]:
     navigation: list[dict[str, object]] = [{"Index": "index.md"}]
+    listed: set[Path] = set()
     for title, pages in parts().items():
-        places = [str(_place(page)) for page in pages]
+        places = [str(_place(page)) for page in pages if page not in listed]
+        listed.update(pages)
         navigation.append({title: places if len(places) > 1 else places[0]})
     return navigation
 
