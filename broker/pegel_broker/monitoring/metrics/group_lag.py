@@ -161,6 +161,8 @@ class GroupLag:
         self._running, self._old = _Lane(), _Lane()
         self._speeds: Speeds[Key] = Speeds()
         # For partitions without a commit: where they ended when this broker first saw the group.
+        # Earlier records fire no alert, because some clients start at the end, and commit nothing
+        # until a record arrives.
         self._first_ends: dict[Key, dict[int, int]] = {}
         self._pool: ConnectionPool | None = None
         self._questions: LeaderQuestions | None = None
