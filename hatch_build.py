@@ -58,6 +58,7 @@ _OF_BROKER = (
     "handlers/fetch_items",
     "handlers/fetched_topics",
     "handlers/produce",
+    "handlers/produce_response",
     "log/compaction/key_table",
     "log/directory/disk_reserve",
     "log/directory/log_directory",

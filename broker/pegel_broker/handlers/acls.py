@@ -5,7 +5,6 @@ Without an authorizer, these return Kafka's error SECURITY_DISABLED: every clien
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Sequence
 
@@ -29,10 +28,12 @@ from pegel.protocol.messages.describe_acls import (
 )
 from pegel.protocol.schema import Message
 from pegel.runtime.log_events import Event
+from pegel.runtime.steps import Steps
 from pegel.security.acl.rules import Filter, Rule, problem_of_filter
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import stepwise
 from pegel_controller.metadata.rights import kept, key_of, rule_of
 from pegel_controller.rpc.rights_messages import (
     AlterRightsRequest,
@@ -46,14 +47,13 @@ _DISABLED = ErrorCode.SECURITY_DISABLED
 # Kafka's words, here and for DescribeAcls: programs such as Dekaf's tests search for them.
 _NO_AUTHORIZER = "No Authorizer is configured."
 _ALTER_TIMEOUT_MS = 30_000
-# After this many, other tasks get a turn: a hundred thousand rules take seconds.
-RULES_PER_TURN = 1_000
 # Log lines per request.
 MAX_LOGGED = 100
 
 
 @handles(DescribeAclsRequest)
-async def describe_acls(request: Request[DescribeAclsRequest]) -> DescribeAclsResponse:
+@stepwise
+def describe_acls(request: Request[DescribeAclsRequest]) -> Steps[DescribeAclsResponse]:
     message = request.message
     if request.broker.authorizer is None:
         return DescribeAclsResponse(
@@ -71,15 +71,13 @@ async def describe_acls(request: Request[DescribeAclsRequest]) -> DescribeAclsRe
     if problem := problem_of_filter(wanted):
         return DescribeAclsResponse(error_code=ErrorCode.INVALID_REQUEST, error_message=problem)
     found = []
-    for number, key in enumerate(kept(request.broker.image), 1):
-        if number % RULES_PER_TURN == 0:
-            await asyncio.sleep(0)
+    for key in kept(request.broker.image):
+        yield 1
         if wanted.takes(rule := rule_of(key)):
             found.append(rule)
     resources: dict[object, DescribeAclsResource] = {}
-    for number, rule in enumerate(sorted(found), 1):
-        if number % RULES_PER_TURN == 0:
-            await asyncio.sleep(0)
+    for rule in sorted(found):
+        yield 1
         if rule[:3] not in resources:
             kind, pattern, name = rule[:3]
             resources[rule[:3]] = DescribeAclsResource(

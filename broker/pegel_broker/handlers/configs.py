@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from collections.abc import Callable, Sequence
 from typing import TypeVar
@@ -19,10 +18,12 @@ from pegel.protocol.messages.describe_configs import (
     DescribeConfigsSynonym,
 )
 from pegel.protocol.schema import Message
+from pegel.runtime.steps import Steps
 from pegel_broker.handlers import loggers
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import CONFIGS_COST, stepwise
 from pegel_controller.config import (
     BROKER_CONFIGS,
     ConfigEntry,
@@ -48,16 +49,14 @@ T = TypeVar("T")
 
 RESOURCE_BROKER_LOGGER = 8
 ALTER_TIMEOUT_MS = 30_000
-# After this many, other tasks get a turn: all configs of a topic with synonyms take half a
-# millisecond.
-RESOURCES_PER_TURN = 20
 
 
 # -- describe
 
 
 @handles(DescribeConfigsRequest)
-async def describe_configs(request: Request[DescribeConfigsRequest]) -> DescribeConfigsResponse:
+@stepwise
+def describe_configs(request: Request[DescribeConfigsRequest]) -> Steps[DescribeConfigsResponse]:
     """Duplicate requests for a resource are answered only once."""
     message = request.message
     wanted = {
@@ -65,10 +64,9 @@ async def describe_configs(request: Request[DescribeConfigsRequest]) -> Describe
         for r in message.resources
     }
     results = []
-    for number, resource in enumerate(wanted.values(), 1):
+    for resource in wanted.values():
         results.append(_describe(request.broker, resource, message))
-        if number % RESOURCES_PER_TURN == 0:
-            await asyncio.sleep(0)
+        yield CONFIGS_COST
     return DescribeConfigsResponse(results=results)
 
 

@@ -6,7 +6,9 @@ import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping, Sequence
 from dataclasses import InitVar, dataclass, field
 from typing import Any, Generic, Protocol, TypeVar, cast
+from uuid import UUID
 
+from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel_broker.config.principal import ANONYMOUS
@@ -205,10 +207,26 @@ class Request(Generic[M_co]):
     close: Callable[[Exception], None] | None = None
     # Whether responses to other requests of the connection are ready, and wait for their turn.
     holds_up_responses: Callable[[], bool] = bool
-    # Runs the rest of a request, and handles no later request of the connection meanwhile.
+    # For ``stepwise``: runs the rest of this request before any later one of the connection.
     run_alone: Callable[[Coroutine[Any, Any, Answer]], asyncio.Future[Answer]] = (
         asyncio.ensure_future
     )
+    # The names that the gate has found for the message's topic ids.
+    admitted_topics: dict[UUID, str] = field(default_factory=dict)
+
+    def topic_name(self, topic_id: UUID) -> str | None:
+        """The name for a topic id in the message, or None if the client gets UNKNOWN_TOPIC_ID.
+
+        Handlers never look such an id up in the image, which may have gained topics since the
+        rights were checked. The name is valid until the handler pauses or waits: afterwards, the
+        topic may have been deleted, and another one may have its name.
+        """
+        exists = topic_id in self.broker.image.topics_by_id
+        return self.admitted_topics.get(topic_id) if exists else None
+
+    @property
+    def expects_response(self) -> bool:
+        return not (isinstance(self.message, ProduceRequest) and self.message.acks == 0)
 
     @property
     def address(self) -> str:

@@ -10,9 +10,11 @@ from pegel.protocol.messages.delete_records import (
     DeleteRecordsResponse,
     DeleteRecordsTopicResult,
 )
+from pegel.runtime.steps import listed
+from pegel.runtime.turns import completed
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.turns import WRITES_PER_TURN
+from pegel_broker.handlers.turns import WRITE_COST
 
 
 @handles(DeleteRecordsRequest)
@@ -29,12 +31,11 @@ async def delete_records(request: Request[DeleteRecordsRequest]) -> DeleteRecord
     await replicas.count_all(asked)
     await replicas.await_standing(asked, lambda standing: standing.final)
     # Start all of them before waiting for any, so that one time-out covers the request.
-    begun = {}
-    for number, (name, index) in enumerate(asked, 1):
-        offset = wanted[name][index]
-        begun[name, index] = replicas.delete_records(name, index, offset, message.timeout_ms)
-        if number % WRITES_PER_TURN == 0:
-            await asyncio.sleep(0)
+    deletions = (
+        replicas.delete_records(name, index, wanted[name][index], message.timeout_ms)
+        for name, index in asked
+    )
+    begun = dict(zip(asked, await completed(listed(deletions, WRITE_COST)), strict=True))
     topics = []
     for name, partitions in wanted.items():
         results = []

@@ -18,8 +18,7 @@ from pegel.protocol.messages.fetch import (
     FetchResponse,
     NodeEndpoint,
 )
-from pegel.protocol.schema import Message
-from pegel.security.acl.rules import Operation, Resource
+from pegel_broker.handlers.authorization.gate import read_error
 from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.fetched_topics import FetchedTopics
 from pegel_broker.handlers.refused_clients import note_refused
@@ -27,9 +26,7 @@ from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.leader.fetch_session import Key, SessionError, SessionRequest
 from pegel_broker.replication.results import FetchItem, FetchPlan, Found, PartitionFetchResult
-from pegel_broker.security.authorizer import BrokerAuthorizer
 
-_REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 _TOPIC = attrgetter("topic", "topic_id")
 
 
@@ -63,13 +60,16 @@ def fetch(request: Request[FetchRequest]) -> Answer:
         return FetchResponse(error_code=error.code)
     watched = is_broker and resolved.incremental
     items = named if watched else resolved.items
-    refused: Sequence[FetchItem] = ()
-    if broker.authorizer is not None and not follower:
-        items, refused = _readable(request, broker.authorizer, items)
+    refused = {} if follower else _refused(request, items)
+    max_wait_ms = message.max_wait_ms
+    if refused:
+        items = [item for item in items if item not in refused]
+        if any(result.error == ErrorCode.UNKNOWN_TOPIC_ID for result in refused.values()):
+            max_wait_ms = 0  # The consumer should refresh its metadata now.
     max_bytes = min(message.max_bytes, replicas.options.answer_max_bytes)
     plan = FetchPlan(
         items=items,
-        max_wait_ms=message.max_wait_ms,
+        max_wait_ms=max_wait_ms,
         min_bytes=_min_bytes(message.min_bytes, max_bytes, follower=follower),
         max_bytes=max_bytes,
         replica_id=replica_id,
@@ -81,14 +81,16 @@ def fetch(request: Request[FetchRequest]) -> Answer:
     build = partial(_response, request, plan, resolved)
     if watched:  # reads only the partitions of the session that have changed
         return replicas.follower_fetches.fetch(plan, resolved, build)
-    authorized_by = broker.image
+    admitted_with = broker.image
 
     def respond(results: Sequence[PartitionFetchResult]) -> FetchResponse:
-        if broker.authorizer is not None and not follower and broker.image is not authorized_by:
-            results = _still_readable(request, broker.authorizer, items, results)
+        if not follower and broker.image is not admitted_with:  # Rights may end during a wait.
+            lost = _refused(request, items)
+            if lost:
+                results = [lost.get(item, read) for item, read in zip(items, results, strict=True)]
         found = resolved.visible(items, results)
         if refused:
-            found += resolved.visible(refused, [PartitionFetchResult(_REFUSED)] * len(refused))
+            found += resolved.visible(list(refused), list(refused.values()))
         return build(found)
 
     return replicas.fetch(plan, respond, request.peer)
@@ -102,43 +104,21 @@ def _min_bytes(requested: int, max_bytes: int, *, follower: bool) -> int:
     return min(requested, max(max_bytes, 1) if follower else max_bytes)
 
 
-def _readable(
-    request: Request[Message], authorizer: BrokerAuthorizer, items: Sequence[FetchItem]
-) -> tuple[Sequence[FetchItem], Sequence[FetchItem]]:
-    """What a consumer is authorized to read, and the rest."""
-    who, address, topics = request.principal, request.address, request.broker.image.topics_by_id
-    if who in authorizer.super_users:
-        return items, ()
-    readable: list[FetchItem] = []
-    refused: list[FetchItem] = []
-    for (asked, topic_id), partitions in groupby(items, _TOPIC):
-        topic = None if asked else topics.get(topic_id)
-        name = asked or (topic.name if topic is not None else "")
-        # Nobody is authorized for a topic that does not exist, and its own error is more helpful.
-        if not name or authorizer.allows(who, address, Operation.READ, Resource.TOPIC, name):
-            readable.extend(partitions)
-        else:
-            authorizer.on_refused(who, request.peer, "Fetch", Operation.READ, Resource.TOPIC, name)
-            refused.extend(partitions)
-    return readable, refused
-
-
-def _still_readable(
-    request: Request[Message],
-    authorizer: BrokerAuthorizer,
-    items: Sequence[FetchItem],
-    results: Sequence[PartitionFetchResult],
-) -> Sequence[PartitionFetchResult]:
-    """Remove records of topics for which the waiting consumer has lost its authorization."""
-    lost = set(_readable(request, authorizer, items)[1])
-    if not lost:
-        return results
-    pairs = zip(items, results, strict=True)
-    return [PartitionFetchResult(_REFUSED) if item in lost else result for item, result in pairs]
+def _refused(
+    request: Request[FetchRequest], items: Sequence[FetchItem]
+) -> dict[FetchItem, PartitionFetchResult]:
+    """The errors of the partitions that the gate does not admit for a consumer with ACLs."""
+    authorizer = request.broker.authorizer
+    refused: dict[FetchItem, PartitionFetchResult] = {}
+    if authorizer is not None and request.principal not in authorizer.super_users:
+        for (name, topic_id), partitions in groupby(items, _TOPIC):
+            if error := read_error(request, topic_id, name):
+                refused.update(dict.fromkeys(partitions, PartitionFetchResult(error)))
+    return refused
 
 
 def _response(
-    request: Request[Message], plan: FetchPlan, resolved: SessionRequest, found: Found
+    request: Request[FetchRequest], plan: FetchPlan, resolved: SessionRequest, found: Found
 ) -> FetchResponse:
     replicas, follower = request.broker.replicas, plan.replica_id >= 0
     leaders: set[int] = set()

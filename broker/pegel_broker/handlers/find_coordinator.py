@@ -17,12 +17,13 @@ from pegel.protocol.messages.find_coordinator import (
 from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps, listed
 from pegel.runtime.timeouts import shielded
-from pegel.runtime.turns import completed, in_turns
+from pegel.runtime.turns import completed
 from pegel_broker.coordinator.manager import internal_topic
 from pegel_broker.coordinator.runtime.kinds import FOR_CLIENTS, TRANSACTIONS, CoordinatorKind
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import stepwise
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcError
 
@@ -34,21 +35,22 @@ NO_TRANSACTIONS = "transactions are available once all brokers run a release tha
 
 
 @handles(FindCoordinatorRequest)
-def find_coordinator(request: Request[FindCoordinatorRequest]) -> Answer:
+@stepwise
+def find_coordinator(request: Request[FindCoordinatorRequest]) -> Steps[Answer]:
     message, broker = request.message, request.broker
     kind = FOR_CLIENTS.get(message.key_type)
     if kind is TRANSACTIONS and not transactions_offered(broker.image):
         kind = None
     if kind is not None and kind.topic not in broker.image.topics_by_name:
-        return _create_then_respond(request, message, kind)
-    return in_turns(_respond(request, message, kind))
+        return _create_then_respond(request, kind)
+    return (yield from _respond(request, kind))
 
 
 async def _create_then_respond(
-    request: Request[Message], message: FindCoordinatorRequest, kind: CoordinatorKind
+    request: Request[FindCoordinatorRequest], kind: CoordinatorKind
 ) -> Message:
     await ensure_topic(request.broker, kind.topic)
-    return await completed(_respond(request, message, kind))
+    return await completed(_respond(request, kind))
 
 
 async def ensure_topic(broker: Broker, name: str) -> None:
@@ -78,10 +80,10 @@ async def _create(broker: Broker, name: str) -> None:
 
 
 def _respond(
-    request: Request[Message], message: FindCoordinatorRequest, kind: CoordinatorKind | None
+    request: Request[FindCoordinatorRequest], kind: CoordinatorKind | None
 ) -> Steps[Message]:
     if request.version < 4:
-        found = _find(request, message, kind, message.key)
+        found = _find(request, kind, request.message.key)
         return FindCoordinatorResponse(
             error_code=found.error_code,
             error_message=found.error_message or ErrorCode.NONE.name,
@@ -89,18 +91,15 @@ def _respond(
             host=found.host,
             port=found.port,
         )
-    keys = message.coordinator_keys[:MAX_KEYS]
-    coordinators = yield from listed(_find(request, message, kind, key) for key in keys)
+    keys = request.message.coordinator_keys[:MAX_KEYS]
+    coordinators = yield from listed(_find(request, kind, key) for key in keys)
     return FindCoordinatorResponse(coordinators=coordinators)
 
 
 def _find(
-    request: Request[Message],
-    message: FindCoordinatorRequest,
-    kind: CoordinatorKind | None,
-    key: str,
+    request: Request[FindCoordinatorRequest], kind: CoordinatorKind | None, key: str
 ) -> Coordinator:
-    broker = request.broker
+    message, broker = request.message, request.broker
     if kind is None and message.key_type == TRANSACTIONS.key_type:
         # With any other error, clients would retry until their time-out.
         error, leader = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, -1

@@ -32,14 +32,13 @@ from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIO
 from pegel_broker.handlers.turns import stepwise
 
 SAYS_THAT_A_GROUP_IS_MISSING = 6  # from this version of DescribeGroups on (KIP-1043)
-# After this many, other tasks get a turn.
-LISTED_PER_TURN = 1_000
 # A request that deletes many groups waits whenever it has begun to delete this many offsets.
 DELETED_AT_ONCE = 1_000
 
 
 @handles(ListGroupsRequest)
-async def list_groups(request: Request[ListGroupsRequest]) -> ListGroupsResponse:
+@stepwise
+def list_groups(request: Request[ListGroupsRequest]) -> Steps[Message]:
     """The groups that this broker coordinates. Filters ignore case but match whole words.
 
     While a partition is being loaded, the list would be incomplete: COORDINATOR_LOAD_IN_PROGRESS.
@@ -50,7 +49,6 @@ async def list_groups(request: Request[ListGroupsRequest]) -> ListGroupsResponse
     error = ErrorCode.NONE
     groups: list[ListedGroup] = []
     listed: set[int] = set()
-    checked = 0
     for partition in coordinators.groups.partitions():
         problem = coordinators.groups.check(partition)
         if problem:
@@ -59,9 +57,7 @@ async def list_groups(request: Request[ListGroupsRequest]) -> ListGroupsResponse
             continue
         listed.add(partition)
         for group in list(coordinators.groups.machine(partition).groups.values()):
-            checked += 1
-            if checked % LISTED_PER_TURN == 0:
-                await asyncio.sleep(0)
+            yield 1
             if (not states or state_of(group).lower() in states) and (
                 not types or type_of(group) in types
             ):

@@ -7,7 +7,7 @@ returns only such offsets. From version 10 on, both have topic ids instead of na
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from itertools import groupby, islice, starmap
 from operator import itemgetter
 from typing import TypeVar
@@ -16,7 +16,6 @@ from uuid import UUID
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_commit import (
     OffsetCommitRequest,
-    OffsetCommitRequestTopic,
     OffsetCommitResponse,
     OffsetCommitResponsePartition,
     OffsetCommitResponseTopic,
@@ -38,10 +37,10 @@ from pegel.protocol.messages.offset_fetch import (
     OffsetFetchResponseTopic,
     OffsetFetchResponseTopics,
 )
-from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitRequestTopic
+from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitRequest
 from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps, listed
-from pegel.runtime.turns import completed, in_turns
+from pegel.runtime.turns import completed
 from pegel_broker.coordinator.group.consumer.offsets import may_fetch
 from pegel_broker.coordinator.group.offsets import NO_EXPIRY, CommittedOffset
 from pegel_broker.coordinator.group.records import OffsetCommitValue
@@ -52,7 +51,7 @@ from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.group_membership import group_response
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import partition_errors
-from pegel_broker.handlers.turns import in_order
+from pegel_broker.handlers.turns import stepwise
 from pegel_controller.config.kinds import LONG_MAX
 
 PartitionKey = tuple[str, int]
@@ -65,15 +64,11 @@ _NOTHING = CommittedOffset(-1, -1, "", -1, -1, UUID(int=0))
 
 
 @handles(OffsetCommitRequest)
-def offset_commit(request: Request[OffsetCommitRequest]) -> Answer:
-    return in_order(request, _commit(request))
-
-
-def _commit(request: Request[OffsetCommitRequest]) -> Steps[Answer]:
+@stepwise
+def offset_commit(request: Request[OffsetCommitRequest]) -> Steps[Answer]:
     message, broker = request.message, request.broker
     offsets, unknown = yield from known_offsets(
-        broker,
-        message.topics,
+        request,
         message.retention_time_ms,  # in versions 2 to 4
         by_id=request.version >= _BY_ID,
     )
@@ -97,8 +92,7 @@ def _commit(request: Request[OffsetCommitRequest]) -> Steps[Answer]:
 
 
 def known_offsets(
-    broker: Broker,
-    topics: Sequence[OffsetCommitRequestTopic] | Sequence[TxnOffsetCommitRequestTopic],
+    request: Request[OffsetCommitRequest | TxnOffsetCommitRequest],
     retention_ms: int = -1,
     *,
     by_id: bool = False,
@@ -107,15 +101,16 @@ def known_offsets(
 
     ``by_id``: the topics have only ids. Those that exist are given their names here.
     """
-    if by_id:
-        _name(broker, topics)
+    broker = request.broker
     now_ms = broker.world.clock.wall_ms()
     expires = min(now_ms + retention_ms, LONG_MAX) if retention_ms >= 0 else NO_EXPIRY
     offsets: list[OffsetToCommit] = []
     unknown: dict[PartitionKey, ErrorCode] = {}
     # The offsets must not pass to a topic that is created again between two steps.
     known = broker.image.topics_by_name
-    for topic in topics:
+    for topic in request.message.topics:
+        if by_id:
+            topic.name = request.topic_name(topic.topic_id) or ""
         state = known.get(topic.name)
         for p in topic.partitions:
             if state is None or not 0 <= p.partition_index < len(state.partitions):
@@ -139,18 +134,6 @@ def known_offsets(
     return offsets, unknown
 
 
-def _name(
-    broker: Broker,
-    topics: Iterable[
-        OffsetCommitRequestTopic | TxnOffsetCommitRequestTopic | OffsetFetchRequestTopics
-    ],
-) -> None:
-    """Give topics the names that belong to their ids; those with unknown ids get none."""
-    for topic in topics:
-        state = broker.image.topics_by_id.get(topic.topic_id)
-        topic.name = "" if state is None else state.name
-
-
 def _committed(
     message: OffsetCommitRequest, errors: dict[PartitionKey, ErrorCode]
 ) -> OffsetCommitResponse:
@@ -165,7 +148,8 @@ def _committed(
 
 
 @handles(OffsetFetchRequest)
-def offset_fetch(request: Request[OffsetFetchRequest]) -> Answer:
+@stepwise
+def offset_fetch(request: Request[OffsetFetchRequest]) -> Steps[Answer]:
     """Version 8 allows several groups per request.
 
     With ``require_stable`` (KIP-447), waits for commits in progress, so that a member does not
@@ -173,9 +157,6 @@ def offset_fetch(request: Request[OffsetFetchRequest]) -> Answer:
     them, the client has to retry.
     """
     message, broker = request.message, request.broker
-    if request.version >= _BY_ID:
-        for group in message.groups:  # before any wait: rights were checked with this metadata
-            _name(broker, group.topics or ())
     if message.require_stable:
         named = [group.group_id for group in message.groups]
         if request.version < 8:
@@ -184,31 +165,29 @@ def offset_fetch(request: Request[OffsetFetchRequest]) -> Answer:
         partitions = {broker.coordinators.group_partition(group_id) for group_id in named}
         unsettled = sorted(p for p in partitions if not groups.is_settled(p))
         if unsettled:
-            return _fetch_settled(request, message, unsettled)
-    return in_turns(_fetched(request, message, frozenset()))
+            return _fetch_settled(request, unsettled)
+    return (yield from _fetched(request, frozenset()))
 
 
 async def _fetch_settled(
-    request: Request[Message], message: OffsetFetchRequest, partitions: Sequence[int]
+    request: Request[OffsetFetchRequest], partitions: Sequence[int]
 ) -> Message:
     groups = request.broker.coordinators.groups
     errors = await asyncio.gather(*(groups.settle(partition) for partition in partitions))
     failed = frozenset(p for p, error in zip(partitions, errors, strict=True) if error)
-    return await completed(_fetched(request, message, failed))
+    return await completed(_fetched(request, failed))
 
 
-def _fetched(
-    request: Request[Message], message: OffsetFetchRequest, unsettled: frozenset[int]
-) -> Steps[Message]:
+def _fetched(request: Request[OffsetFetchRequest], unsettled: frozenset[int]) -> Steps[Message]:
     """``unsettled``: partitions of ``__consumer_offsets`` whose latest offsets are unknown."""
-    broker = request.broker
+    message, broker = request.message, request.broker
     if request.version >= 8:
         # Return a group only once even if it is listed twice: it may have many offsets.
         groups = {group.group_id: group for group in message.groups}
         fetch = _fetch_group_by_ids if request.version >= _BY_ID else _fetch_group
         response = OffsetFetchResponse()
         for group in groups.values():
-            found = yield from fetch(broker, unsettled, group, message.require_stable)
+            found = yield from fetch(request, unsettled, group)
             response.groups.append(found)
             yield 2
         return response
@@ -245,12 +224,13 @@ def _shard_of(
 
 
 def _fetch_group(
-    broker: Broker,
-    unsettled: frozenset[int],
-    asked: OffsetFetchRequestGroup,
-    require_stable: bool,
+    request: Request[OffsetFetchRequest], unsettled: frozenset[int], asked: OffsetFetchRequestGroup
 ) -> Steps[OffsetFetchResponseGroup]:
-    group_id = asked.group_id
+    broker, group_id, require_stable = (
+        request.broker,
+        asked.group_id,
+        request.message.require_stable,
+    )
     wanted = None
     if asked.topics is not None:
         wanted = [(topic.name, topic.partition_indexes) for topic in asked.topics]
@@ -287,16 +267,15 @@ def _topics(
 
 
 def _fetch_group_by_ids(
-    broker: Broker,
-    unsettled: frozenset[int],
-    asked: OffsetFetchRequestGroup,
-    require_stable: bool,
+    request: Request[OffsetFetchRequest], unsettled: frozenset[int], asked: OffsetFetchRequestGroup
 ) -> Steps[OffsetFetchResponseGroup]:
+    for wanted in asked.topics or ():
+        wanted.name = request.topic_name(wanted.topic_id) or ""
     unknown = [topic for topic in asked.topics or () if not topic.name]
     if asked.topics is not None:
         asked.topics = [topic for topic in asked.topics if topic.name]
-    known = broker.image.topics_by_name  # as it is when the offsets are read
-    answer = yield from _fetch_group(broker, unsettled, asked, require_stable)
+    known = request.broker.image.topics_by_name  # as it is when the offsets are read
+    answer = yield from _fetch_group(request, unsettled, asked)
     if answer.error_code:
         return answer
     answer.topics = [topic for topic in answer.topics if topic.name in known]

@@ -2,37 +2,32 @@
 
 from __future__ import annotations
 
-import asyncio
 from itertools import groupby
 from operator import attrgetter
 
 from pegel.protocol.messages.describe_levels import DescribeLevelsRequest, DescribeLevelsResponse
+from pegel.runtime.steps import Steps
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import stepwise
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 
-# Other tasks get a turn after this many partitions: less than half a millisecond.
-_SLICE = 250
-
 
 @handles(DescribeLevelsRequest)
-async def describe_levels(request: Request[DescribeLevelsRequest]) -> DescribeLevelsResponse:
+@stepwise
+def describe_levels(request: Request[DescribeLevelsRequest]) -> Steps[DescribeLevelsResponse]:
     found = DescribeLevelsResponse()
     replicas = request.broker.replicas
-    local_replicas = replicas.unsorted()
-    for begin in range(0, len(local_replicas), _SLICE):
-        if begin:
-            await asyncio.sleep(0)
-        for topic, some in groupby(
-            local_replicas[begin : begin + _SLICE], attrgetter("core.topic")
-        ):
-            led = [one for one in some if _add(found, one)]
-            if led:
-                found.topics.append(topic)
-                found.partition_counts.append(len(led))
-            if request.message.with_writable:
-                found.writable += [int(replicas.accepts_writes(one)) for one in led]
+    for topic, of_topic in groupby(replicas.unsorted(), attrgetter("core.topic")):
+        before = len(found.partitions)
+        for replica in of_topic:
+            if _add(found, replica) and request.message.with_writable:
+                found.writable.append(int(replicas.accepts_writes(replica)))
+            yield 4  # The live page polls this, so its turns are kept below a millisecond.
+        if led := len(found.partitions) - before:
+            found.topics.append(topic)
+            found.partition_counts.append(led)
     return found
 
 

@@ -10,7 +10,6 @@ Without an authorizer, any authenticated user may abort, but only brokers may co
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Coroutine
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.write_txn_markers import (
@@ -22,12 +21,11 @@ from pegel.protocol.messages.write_txn_markers import (
 )
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import ELEMENTS_PER_TURN, Steps
-from pegel.runtime.turns import in_turns
+from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.lost_ends.receipts import Receipt, receipt_key
 from pegel_broker.handlers.context import Answer, Broker, Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.turns import WRITES_PER_TURN, answer_later
+from pegel_broker.handlers.turns import WRITE_COST, stepwise
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.results import PartitionProduceResult
 
@@ -36,14 +34,8 @@ TIMEOUT_MS = 5_000
 
 
 @handles(WriteTxnMarkersRequest)
-def write_txn_markers(request: Request[WriteTxnMarkersRequest]) -> Answer:
-    answer = in_turns(_write_all(request))
-    return answer_later(answer) if isinstance(answer, Coroutine) else answer
-
-
-def _write_all(
-    request: Request[WriteTxnMarkersRequest],
-) -> Steps[Message | asyncio.Future[Message]]:
+@stepwise
+def write_txn_markers(request: Request[WriteTxnMarkersRequest]) -> Steps[Answer]:
     message, broker = request.message, request.broker
     # With an authorizer, the client has already been authorized for the cluster.
     may_commit = broker.authorizer is not None or request.is_for_brokers
@@ -77,7 +69,7 @@ def _write_all(
                     else:
                         entry.error_code = written.error
                 partitions.append(entry)
-                yield ELEMENTS_PER_TURN // WRITES_PER_TURN
+                yield WRITE_COST
             answer.topics.append(
                 WritableTxnMarkerTopicResult(name=topic.name, partitions=partitions)
             )

@@ -23,11 +23,14 @@ from pegel.protocol.messages.describe_topic_partitions import (
 )
 from pegel.protocol.messages.metadata import (
     MetadataRequest,
+    MetadataRequestTopic,
     MetadataResponse,
     MetadataResponseBroker,
     MetadataResponseTopic,
 )
 from pegel.protocol.schema import Message
+from pegel.runtime.steps import Steps
+from pegel.runtime.turns import completed
 from pegel_broker.config.topic_notation import TOPICS_KEY, parse_topics
 from pegel_broker.coordinator.manager import internal_topic
 from pegel_broker.handlers.context import Answer, Broker, Request
@@ -40,12 +43,12 @@ from pegel_broker.handlers.response_fields import (
     reported_controller,
 )
 from pegel_broker.handlers.topic_descriptions import describe, offline
+from pegel_broker.handlers.turns import stepwise
 from pegel_controller.metadata import PartitionState, TopicState
 from pegel_controller.metadata.image import INTERNAL_TOPICS, MetadataImage
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcError
 
-_NO_ID = UUID(int=0)
 AUTO_CREATE_TIMEOUT = 5.0
 BY_ID_FROM = 12
 LISTENERS_FROM = 6  # from then on, clients know LISTENER_NOT_FOUND
@@ -55,12 +58,12 @@ _LEGAL_NAME = re.compile(r"[a-zA-Z0-9._-]{1,249}")
 
 
 @handles(MetadataRequest)
-def metadata(request: Request[MetadataRequest]) -> Answer:
-    message, broker = request.message, request.broker
-    missing = _to_create(broker, message, request.version)
+@stepwise
+def metadata(request: Request[MetadataRequest]) -> Steps[Answer]:
+    missing = _to_create(request.broker, request.message, request.version)
     if missing:
-        return _create_then_respond(request, message, missing, broker.image)
-    return _respond(request, message, broker.image)
+        return _create_then_respond(request, missing)
+    return (yield from _respond(request))
 
 
 def _wants_all(message: MetadataRequest, version: int) -> bool:
@@ -86,9 +89,7 @@ def _is_legal(name: str) -> bool:
     return name not in {".", ".."} and _LEGAL_NAME.fullmatch(name) is not None
 
 
-async def _create_then_respond(
-    request: Request[Message], message: MetadataRequest, names: list[str], checked: MetadataImage
-) -> Message:
+async def _create_then_respond(request: Request[MetadataRequest], names: list[str]) -> Message:
     broker = request.broker
     wanted = tuple(_creatable(broker, name) for name in names)
     timeout_ms = int(AUTO_CREATE_TIMEOUT * 1000)
@@ -97,7 +98,7 @@ async def _create_then_respond(
     with contextlib.suppress(RpcError):
         if await broker.knows_controller():
             await broker.controllers.call("create_topics", asked, AUTO_CREATE_TIMEOUT)
-    return _respond(request, message, checked)
+    return await completed(_respond(request))
 
 
 def _creatable(broker: Broker, name: str) -> m.CreatableTopic:
@@ -107,51 +108,12 @@ def _creatable(broker: Broker, name: str) -> m.CreatableTopic:
     return internal or declared.get(name) or m.CreatableTopic(name)
 
 
-def _respond(
-    request: Request[Message], message: MetadataRequest, checked: MetadataImage
-) -> MetadataResponse:
-    """The client's rights were checked only for the topic ids that are in ``checked``."""
-    broker = request.broker
-    image = broker.image
-    topics: list[MetadataResponseTopic] = []
-    with_operations = message.include_topic_authorized_operations
-    unseen = {i for i, b in image.brokers.items() if request.address_of(b) is None}
+def _respond(request: Request[MetadataRequest]) -> Steps[MetadataResponse]:
+    """Describe brokers and topics from one image, so that every leader is among the brokers."""
+    message, broker, image = request.message, request.broker, request.broker.image
     if _names_by_id_too_soon(message, request.version):
         return _invalid(message)
-    if _wants_all(message, request.version):
-        states: Iterable[TopicState] = [t for _, t in sorted(image.topics_by_name.items())]
-        topics = [_topic(broker, state, with_operations, kept=not unseen) for state in states]
-    else:
-        assert message.topics is not None
-        # Each topic only once, as in Kafka: otherwise, listing a large topic many times would allow
-        # a small request to cause a huge response.
-        for asked in {(t.name, t.topic_id): t for t in message.topics}.values():
-            if asked.name is not None:
-                state = image.topics_by_name.get(asked.name)
-                error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-                if not _is_legal(asked.name):
-                    error = ErrorCode.INVALID_TOPIC_EXCEPTION
-            else:
-                is_checked = asked.topic_id in checked.topics_by_id
-                state = image.topics_by_id.get(asked.topic_id) if is_checked else None
-                error = ErrorCode.UNKNOWN_TOPIC_ID
-            if state is not None:
-                topics.append(_topic(broker, state, with_operations, kept=not unseen))
-            else:
-                topics.append(
-                    MetadataResponseTopic(
-                        error_code=error,
-                        name=asked.name if request.version >= 12 else asked.name or "",
-                        topic_id=asked.topic_id,
-                        # As in Kafka, also for a name that no topic has yet.
-                        topic_authorized_operations=ALL_TOPIC_OPERATIONS
-                        if with_operations and asked.name is not None
-                        else OPERATIONS_NOT_ASKED,
-                    )
-                )
-    if unseen:
-        _hide_leaders(topics, unseen, request.version)
-    return MetadataResponse(
+    response = MetadataResponse(
         brokers=[
             MetadataResponseBroker(node_id=i, host=at[0], port=at[1], rack=b.rack)
             for i, b in broker.listed()
@@ -159,22 +121,64 @@ def _respond(
         ],
         cluster_id=image.cluster_id,
         controller_id=reported_controller(broker),
-        topics=topics,
         cluster_authorized_operations=ALL_CLUSTER_OPERATIONS
         if message.include_cluster_authorized_operations
         else OPERATIONS_NOT_ASKED,
     )
+    unseen = {i for i, b in image.brokers.items() if request.address_of(b) is None}
+    for asked in _asked_topics(request):
+        name = request.topic_name(asked.topic_id) if asked.name is None else asked.name
+        state = None if name is None else image.topics_by_name.get(name)
+        topic = _missing(asked) if state is None else _topic(request, image, state, unseen)
+        # As in Kafka, also for a name that no topic has yet.
+        if message.include_topic_authorized_operations and name is not None:
+            topic.topic_authorized_operations = ALL_TOPIC_OPERATIONS
+        response.topics.append(topic)
+        yield 1
+    return response
 
 
-def _hide_leaders(topics: Iterable[MetadataResponseTopic], unseen: set[int], version: int) -> None:
-    """Hide leaders without a listener of the client's name: it could not connect to them."""
-    error = ErrorCode.LISTENER_NOT_FOUND
-    if version < LISTENERS_FROM:
-        error = ErrorCode.LEADER_NOT_AVAILABLE
-    for topic in topics:
-        for partition in topic.partitions:
+def _asked_topics(request: Request[MetadataRequest]) -> Iterable[MetadataRequestTopic]:
+    if _wants_all(request.message, request.version):
+        names = sorted(request.broker.image.topics_by_name)
+        return (MetadataRequestTopic(name=name) for name in names)
+    # Each topic only once, as in Kafka: otherwise, listing a large topic many times would allow a
+    # small request to cause a huge response.
+    return {(t.name, t.topic_id): t for t in request.message.topics or ()}.values()
+
+
+def _missing(asked: MetadataRequestTopic) -> MetadataResponseTopic:
+    error = ErrorCode.UNKNOWN_TOPIC_ID if asked.name is None else _why_missing(asked.name)
+    return MetadataResponseTopic(error_code=error, name=asked.name, topic_id=asked.topic_id)
+
+
+def _why_missing(name: str) -> ErrorCode:
+    if _is_legal(name):
+        return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    return ErrorCode.INVALID_TOPIC_EXCEPTION
+
+
+def _topic(
+    request: Request[MetadataRequest], image: MetadataImage, state: TopicState, unseen: set[int]
+) -> MetadataResponseTopic:
+    """Describe a topic. The client cannot connect to ``unseen`` brokers, so they lead nothing."""
+    partitions: Any
+    if unseen:
+        error = ErrorCode.LISTENER_NOT_FOUND
+        if request.version < LISTENERS_FROM:
+            error = ErrorCode.LEADER_NOT_AVAILABLE
+        partitions = describe(image.brokers, state)  # The cached ones must not be changed.
+        for partition in partitions:
             if partition.leader_id in unseen:
                 partition.error_code, partition.leader_id = error, -1
+    else:
+        partitions = request.broker.described.partitions(image, state)
+    return MetadataResponseTopic(
+        name=state.name,
+        topic_id=state.topic_id,
+        is_internal=state.name in INTERNAL_TOPICS,
+        partitions=partitions,
+    )
 
 
 def _names_by_id_too_soon(message: MetadataRequest, version: int) -> bool:
@@ -193,26 +197,6 @@ def _invalid(message: MetadataRequest) -> MetadataResponse:
         ],
         cluster_id=None,
         controller_id=-1,
-    )
-
-
-def _topic(
-    broker: Broker, state: TopicState, with_operations: bool, *, kept: bool
-) -> MetadataResponseTopic:
-    """``kept``: the partitions can come from the cache, as nothing will modify them."""
-    partitions: Any = (
-        broker.described.partitions(broker.image, state)
-        if kept
-        else describe(broker.image.brokers, state)
-    )
-    return MetadataResponseTopic(
-        name=state.name,
-        topic_id=state.topic_id,
-        is_internal=state.name in INTERNAL_TOPICS,
-        partitions=partitions,
-        topic_authorized_operations=ALL_TOPIC_OPERATIONS
-        if with_operations
-        else OPERATIONS_NOT_ASKED,
     )
 
 
@@ -244,9 +228,7 @@ def describe_topic_partitions(
     for name in names:
         state = broker.image.topics_by_name.get(name)
         if state is None:
-            error = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-            if not _is_legal(name):
-                error = ErrorCode.INVALID_TOPIC_EXCEPTION
+            error = _why_missing(name)
             topics.append(
                 DescribeTopicPartitionsResponseTopic(
                     error_code=error, name=name, topic_authorized_operations=ALL_TOPIC_OPERATIONS

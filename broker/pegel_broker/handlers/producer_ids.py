@@ -13,7 +13,6 @@ from pegel.protocol.messages.init_producer_id import (
     InitProducerIdRequest,
     InitProducerIdResponse,
 )
-from pegel.protocol.schema import Message
 from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch, ProducerIdResult
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.handlers.context import Broker, Request
@@ -30,7 +29,7 @@ async def init_producer_id(request: Request[InitProducerIdRequest]) -> InitProdu
     elif (message.producer_id < 0) != (message.producer_epoch < 0):  # only valid together
         answer = ProducerIdResult(ErrorCode.INVALID_REQUEST)
     elif message.transactional_id is not None:
-        answer = await _of_transactions(request, message, message.transactional_id)
+        answer = await _of_transactions(request, message.transactional_id)
     else:
         await _stock_up(request.broker)
         if (producer_id := request.broker.producer_ids.take()) is None:
@@ -52,8 +51,9 @@ async def _stock_up(broker: Broker) -> None:
 
 
 async def _of_transactions(
-    request: Request[Message], message: InitProducerIdRequest, transactional_id: str
+    request: Request[InitProducerIdRequest], transactional_id: str
 ) -> ProducerIdResult:
+    message = request.message
     timeout_ms = message.transaction_timeout_ms
     refusal = request.broker.coordinators.transaction_options.refusal(transactional_id, timeout_ms)
     if refusal:

@@ -7,10 +7,8 @@ from typing import Any
 
 from pegel.protocol.api_keys import APIS, ApiInfo
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.schema import Message
-from pegel_broker.config.principal import BROKER
 from pegel_broker.handlers.confirmed import COORDINATOR_APIS, confirmed
-from pegel_broker.handlers.context import Broker, Handler, M, Request
+from pegel_broker.handlers.context import Broker, Handler, M
 
 # Deletes the group with this id; returns None if the group is not of its kind.
 GroupDeleter = Callable[[Broker, str], Awaitable[ErrorCode | None]]
@@ -49,19 +47,6 @@ async def delete_addon_group(broker: Broker, group_id: str) -> ErrorCode | None:
         if (error := await deleter(broker, group_id)) is not None:
             return error
     return None
-
-
-async def answer_here(broker: Broker, message: Message) -> Message:
-    """This broker's own response, as to another broker, in the newest version."""
-    info = _advertised[message.api_key]
-    asked = Request(
-        broker, message, info.max_version, f"broker-{broker.node_id}", "here", principal=BROKER
-    )
-    answer = _handlers[info.key](asked)
-    if not isinstance(answer, Message):
-        assert answer is not None
-        answer = await answer
-    return answer
 
 
 def advertised() -> Mapping[int, ApiInfo]:

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-from uuid import UUID
-
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_partitions import (
     CreatePartitionsRequest,
@@ -29,17 +26,17 @@ from pegel.protocol.messages.elect_leaders import (
     PartitionResult,
     ReplicaElectionResult,
 )
+from pegel.runtime.steps import listed
+from pegel.runtime.turns import completed
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.quota_client import quota_client
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.turns import CONFIGS_COST
 from pegel_controller.config import describe_topic_config
 from pegel_controller.rpc import messages as m
 
-_NO_ID = UUID(int=0)
 PREFERRED = 0  # election type
-# After this many, other tasks get a turn, as each response includes all configs.
-CREATED_PER_TURN = 20
 
 
 def _creatable(topic: CreatableTopic) -> m.CreatableTopic:
@@ -69,11 +66,8 @@ async def create_topics(request: Request[CreateTopicsRequest]) -> CreateTopicsRe
                 for t in message.topics
             ]
         )
-    results = []
-    for number, result in enumerate(answer.topics, 1):
-        if number % CREATED_PER_TURN == 0:
-            await asyncio.sleep(0)
-        made = CreatableTopicResult(
+    results = (
+        CreatableTopicResult(
             name=result.name,
             topic_id=result.topic_id,
             error_code=result.error,
@@ -82,8 +76,10 @@ async def create_topics(request: Request[CreateTopicsRequest]) -> CreateTopicsRe
             replication_factor=result.replication_factor,
             configs=[] if result.error else _configs(broker, result.name),
         )
-        results.append(made)
-    return CreateTopicsResponse(throttle_time_ms=answer.throttle_ms, topics=results)
+        for result in answer.topics
+    )
+    topics = await completed(listed(results, CONFIGS_COST))
+    return CreateTopicsResponse(throttle_time_ms=answer.throttle_ms, topics=topics)
 
 
 def _configs(broker: Broker, topic: str) -> list[CreatableTopicConfigs]:

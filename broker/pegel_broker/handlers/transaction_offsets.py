@@ -17,7 +17,6 @@ from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitResponsePartition,
     TxnOffsetCommitResponseTopic,
 )
-from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.group.shard import OffsetToCommit
 from pegel_broker.coordinator.runtime.kinds import GROUPS
@@ -28,7 +27,7 @@ from pegel_broker.handlers.group_membership import ask_group
 from pegel_broker.handlers.group_offsets import PartitionKey, known_offsets
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import partition_errors
-from pegel_broker.handlers.turns import in_order
+from pegel_broker.handlers.turns import stepwise
 
 # Producers before Kafka 2.0 may crash on COORDINATOR_LOAD_IN_PROGRESS.
 _KNOWS_LOADING = 2
@@ -45,26 +44,18 @@ _ASK_AGAIN = {
 
 
 @handles(TxnOffsetCommitRequest)
-def txn_offset_commit(request: Request[TxnOffsetCommitRequest]) -> Answer:
-    return in_order(request, _begin(request))
-
-
-def _begin(request: Request[TxnOffsetCommitRequest]) -> Steps[Answer]:
-    message = request.message
-    # At once: an id that was unknown when the rights were checked may be known a moment later.
-    offsets, unknown = yield from known_offsets(
-        request.broker, message.topics, by_id=request.version >= _BY_ID
-    )
-    return _commit(request, message, offsets, unknown) if offsets else _answer(message, unknown)
+@stepwise
+def txn_offset_commit(request: Request[TxnOffsetCommitRequest]) -> Steps[Answer]:
+    offsets, unknown = yield from known_offsets(request, by_id=request.version >= _BY_ID)
+    return _commit(request, offsets, unknown) if offsets else _answer(request.message, unknown)
 
 
 async def _commit(
-    request: Request[Message],
-    message: TxnOffsetCommitRequest,
+    request: Request[TxnOffsetCommitRequest],
     offsets: Sequence[OffsetToCommit],
     unknown: Mapping[PartitionKey, ErrorCode],
 ) -> TxnOffsetCommitResponse:
-    broker = request.broker
+    message, broker = request.message, request.broker
     errors: Sequence[ErrorCode]
     error = await _enter(broker, message, request.version)
     error = error or broker.coordinators.offset_check.admit(

@@ -6,7 +6,6 @@ own log.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Iterable, Iterator, Sequence, Set
 from struct import Struct
 from typing import cast
@@ -43,13 +42,11 @@ from pegel_broker.coordinator.transaction.records import by_topic
 from pegel_broker.coordinator.transaction.shard import TransactionShard
 from pegel_broker.coordinator.transaction.states import BY_NAME, IDLE, NAMES
 from pegel_broker.coordinator.transaction.table import TransactionTable
-from pegel_broker.handlers.context import Answer, Broker, Request
+from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.turns import answer_later, stepwise
+from pegel_broker.handlers.turns import stepwise
 from pegel_broker.log.producers.producer_state import ProducerTable
 
-# After this many, other tasks get a turn: a partition may have a hundred thousand.
-TOLD_PER_TURN = 1_000
 # Flink filters by all producer ids that its topics know. A set of a million would take 65 MB.
 PRODUCER_IDS_AT_ONCE = 16_000
 # A partition with more producers has them encoded only as the client reads the response. A day of
@@ -60,16 +57,9 @@ _PRODUCER_ROW = Struct(">qiiqiqx")
 
 
 @handles(ListTransactionsRequest)
-def list_transactions(request: Request[ListTransactionsRequest]) -> Answer:
+@stepwise
+def list_transactions(request: Request[ListTransactionsRequest]) -> Steps[Message]:
     """The transactions that this broker coordinates."""
-    if len(request.message.producer_id_filters) <= PRODUCER_IDS_AT_ONCE:
-        return _list(request)
-    # The request stays in memory for many turns. This way it counts toward the limit for waiting
-    # requests, which holds back those of other connections.
-    return answer_later(request.run_alone(_list(request)))
-
-
-async def _list(request: Request[ListTransactionsRequest]) -> ListTransactionsResponse:
     message = request.message
     coordinators = request.broker.coordinators
     runtime = coordinators.transactions
@@ -78,7 +68,7 @@ async def _list(request: Request[ListTransactionsRequest]) -> ListTransactionsRe
         return ListTransactionsResponse(error_code=ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
     shards = {number: runtime.machine(number) for number, error in states.items() if not error}
     try:
-        found = await _listed(request, shards.values())
+        found = yield from _listed(request, shards.values())
     except PatternError:
         return ListTransactionsResponse(error_code=ErrorCode.INVALID_REGULAR_EXPRESSION)
     unknown = [name for name in dict.fromkeys(message.state_filters) if name not in BY_NAME]
@@ -90,9 +80,9 @@ async def _list(request: Request[ListTransactionsRequest]) -> ListTransactionsRe
     return response
 
 
-async def _listed(
+def _listed(
     request: Request[ListTransactionsRequest], shards: Iterable[TransactionShard]
-) -> list[ListedTransaction]:
+) -> Steps[list[ListedTransaction]]:
     """Raises PatternError."""
     message = request.message
     is_wanted = _filter(message, request.broker.world)
@@ -101,12 +91,11 @@ async def _listed(
     # Take all tables before the first pause: a shard that is unloaded gets an empty one.
     tables = [shard.known for shard in shards]
     found: dict[str, ListedTransaction] = {}
-    looked_at = 0
     for producer_ids in _in_slices(message.producer_id_filters):
+        yield len(producer_ids)
         for table in tables:
             for name in _candidates(table, producer_ids, only_open=only_open):
-                if (looked_at := looked_at + 1) % TOLD_PER_TURN == 0:
-                    await asyncio.sleep(0)
+                yield 1
                 known = table.get(name)
                 if known is not None and is_wanted(name, known, producer_ids):
                     found[name] = ListedTransaction(
@@ -114,8 +103,6 @@ async def _listed(
                         producer_id=known.producer_id,
                         transaction_state=NAMES[known.state],
                     )
-        if len(producer_ids) > TOLD_PER_TURN:
-            await asyncio.sleep(0)
     return list(found.values())
 
 

@@ -1,7 +1,13 @@
-"""Spreads the work for a large request over several turns of the event loop.
+"""Drives the handlers that may have more work than fits into one turn of the event loop.
 
-A handler that may have much to do returns ``Steps``. A small request is answered at once, without a
-task.
+Such a handler is a generator. It yields where it may pause, and says how much work it has done
+(see ``Steps``). Everything else is decided here:
+
+- Pausing: the steps begin at once, so a small request needs neither a task nor another turn.
+- Order: the connection handles no later request until the last step is taken. If the handler
+  then returns something to wait for, later requests go on meanwhile.
+- Quotas: every turn counts as the client's time, and the paused request as memory in use.
+- Cancelling: the steps end when the client disconnects, unless it expects no response.
 """
 
 from __future__ import annotations
@@ -10,30 +16,32 @@ from collections.abc import Awaitable, Callable
 
 from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps
-from pegel.runtime.turns import after_pause, in_turns, take_turn
+from pegel.runtime.turns import after_pause, take_turn
 from pegel_broker.handlers.context import Answer, Handler, M, Request
 
-# A change of a log takes about eight times as long as an element of ``Steps``.
-WRITES_PER_TURN = 125
+# What handlers yield for work that takes longer than one element of ``Steps``.
+BATCH_COST = 2  # appending a producer's small batch
+WRITE_COST = 8  # any other change of a log
+CONFIGS_COST = 50  # describing all configs of a resource
 
 
-def stepwise(handler: Callable[[Request[M]], Steps[Message]]) -> Handler[M]:
+def stepwise(handler: Callable[[Request[M]], Steps[Answer]]) -> Handler[M]:
     """Turn a generator into a handler."""
-    return lambda request: in_turns(handler(request))
+
+    def drive(request: Request[M]) -> Answer:
+        steps = handler(request)
+        try:
+            take_turn(steps)
+        except StopIteration as end:
+            answer: Answer = end.value
+            return answer
+        rest = request.run_alone(after_pause(steps))
+        return _response_after(rest) if request.expects_response else None
+
+    return drive
 
 
-def in_order(request: Request[Message], steps: Steps[Answer]) -> Answer:
-    """Like ``in_turns``, but the connection's next request waits until the last step is taken."""
-    try:
-        take_turn(steps)
-    except StopIteration as end:
-        answer: Answer = end.value
-        return answer
-    return answer_later(request.run_alone(after_pause(steps)))
-
-
-async def answer_later(work: Awaitable[Answer]) -> Message:
-    """Return the response of work that takes several turns, and may then have to wait."""
-    answer = await work
+async def _response_after(rest: Awaitable[Answer]) -> Message:
+    answer = await rest
     assert answer is not None
     return answer if isinstance(answer, Message) else await answer

@@ -68,7 +68,7 @@ class Metering:
             most = self.quotas.most_at_once(CONSUMER_BYTE_RATE, client.user, client.client_id)
             if most < message.max_bytes:
                 message.max_bytes = max(1, int(most))
-        elif message.api_key != ApiKey.PRODUCE:  # Producers with acks=0 are not charged for time.
+        elif request.expects_response:  # Producers with acks=0 are not charged for time.
             run = request.run_alone
             request.run_alone = lambda work: run(_charged(work, client, self.now))
         began = self.now()

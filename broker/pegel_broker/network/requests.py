@@ -19,11 +19,11 @@ from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Message
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.api_versions import refused
-from pegel_broker.handlers.authorization.gate import answer as answer_within
+from pegel_broker.handlers.authorization import gate
 from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.fetch_items import FetchItems
 from pegel_broker.handlers.oversized import refusal
-from pegel_broker.handlers.registry import advertised, handlers
+from pegel_broker.handlers.registry import advertised
 from pegel_broker.network.accounting import ResponseSlot
 from pegel_broker.network.channel import Channel, Pause
 from pegel_broker.network.login import Login
@@ -48,7 +48,7 @@ class RequestReader:
         self._login = login
         self._responses = responses
         self._shared = channel.shared
-        self._apis, self._handlers = advertised(), handlers()
+        self._apis = advertised()
         self._read_fetch_items = FetchItems().read
         # Who sent the last request.
         self._client_id: str | None = None
@@ -189,12 +189,9 @@ class RequestReader:
             self._responses.has_ready_response,
             partial(self._run_alone, message, size),
         )
-        handler, authorizer = self._handlers[header.api_key], shared.broker.authorizer
-        if authorizer is not None:
-            handler = partial(answer_within, authorizer, handler)
         if shared.metering.quotas.active:
-            return shared.metering.answer(handler, request, size, channel)
-        return handler(request)
+            return shared.metering.answer(gate.answer, request, size, channel)
+        return gate.answer(request)
 
     def _run_alone(
         self, message: Message, size: int, work: Coroutine[Any, Any, Answer]

@@ -24,8 +24,8 @@ from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.coordinator.producer_ids import ProducerIds
 from pegel_broker.coordinator.transaction.options import TransactionOptions
+from pegel_broker.handlers.authorization.gate import answer_here
 from pegel_broker.handlers.context import Broker
-from pegel_broker.handlers.registry import answer_here
 from pegel_broker.log.open_files import advise_on_connections
 from pegel_broker.membership import past_incarnations
 from pegel_broker.membership.address_check import AdvertisedAddress

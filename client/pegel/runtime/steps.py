@@ -17,12 +17,12 @@ Steps = Generator[int, None, T]
 ELEMENTS_PER_TURN = 1_000
 
 
-def listed(elements: Iterable[T]) -> Steps[list[T]]:
-    """Collect the elements of an iterator that computes them on demand."""
+def listed(elements: Iterable[T], cost: int = 1) -> Steps[list[T]]:
+    """Collect the elements of an iterator that computes them on demand, each at this ``cost``."""
     found = []
     for element in elements:
         found.append(element)
-        yield 1
+        yield cost
     return found
 
 

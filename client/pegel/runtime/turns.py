@@ -3,26 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Coroutine
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from pegel.runtime.steps import ELEMENTS_PER_TURN, Steps
 
 T = TypeVar("T")
 
 
-def in_turns(steps: Steps[T]) -> T | Coroutine[Any, Any, T]:
-    """Begin ``steps`` now. Return their result, or a coroutine for it if one turn is not enough."""
-    try:
-        take_turn(steps)
-    except StopIteration as end:
-        result: T = end.value
-        return result
-    return after_pause(steps)
-
-
 async def completed(steps: Steps[T]) -> T:
-    """Like ``in_turns``, for callers that are coroutines themselves."""
+    """Begin ``steps`` now, and return their result."""
     while True:
         try:
             take_turn(steps)

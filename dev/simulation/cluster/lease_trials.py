@@ -25,8 +25,8 @@ from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequestGroup,
     OffsetFetchResponse,
 )
+from pegel_broker.handlers.authorization.gate import answer_here
 from pegel_broker.handlers.confirmed import UnconfirmedError
-from pegel_broker.handlers.registry import answer_here
 from pegel_broker.node.node import Node
 from pegel_broker.replication.partition.standing import SERVE
 from pegel_broker.replication.results import DeleteRecordsResult

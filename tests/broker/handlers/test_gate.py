@@ -64,7 +64,8 @@ class Client:
         request = Request(
             self._broker, message, version, "c", "127.0.0.1:1", principal="User:alice"
         )
-        answer = gate.answer(authorizer, handler, request)
+        self._broker.authorizer = authorizer
+        answer = gate.admit(request, handler)
         answer = await answer if inspect.isawaitable(answer) else answer
         self.denials = authorizer.refused.total()
         return answer

@@ -36,15 +36,17 @@ from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequestGroup,
     OffsetFetchResponse,
 )
+from pegel.runtime.steps import ELEMENTS_PER_TURN
 from pegel.security.acl.rules import Rule
 from pegel_broker.handlers import acls, configs, metadata, topics
-from pegel_broker.handlers.configs import RESOURCES_PER_TURN
 from pegel_broker.handlers.context import Request
-from pegel_broker.handlers.topics import CREATED_PER_TURN
+from pegel_broker.handlers.turns import CONFIGS_COST
 from pegel_controller.control.controller import Controller
 from pegel_controller.metadata.image import RESOURCE_TOPIC, MetadataImage
 from pegel_controller.metadata.rights import key_of, record_of
 from pegel_controller.rpc import messages as m
+
+RESOURCES_PER_TURN = ELEMENTS_PER_TURN // CONFIGS_COST
 
 
 async def test_a_topic_requested_repeatedly_is_described_once() -> None:
@@ -122,13 +124,13 @@ async def test_reporting_many_new_topics_does_not_block_the_event_loop(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Each result contains thirty settings."""
-    count = 3 * CREATED_PER_TURN - 1
+    count = 3 * RESOURCES_PER_TURN - 1
     told: list[str] = []
     turns: list[int] = []
     honest = topics._configs
 
     def configs_of(broker: object, topic: str) -> object:
-        if len(told) % CREATED_PER_TURN == 0:
+        if len(told) % RESOURCES_PER_TURN == 0:
             asyncio.get_running_loop().call_soon(lambda: turns.append(len(told)))
         told.append(topic)
         return honest(broker, topic)  # type: ignore[arg-type]
@@ -141,14 +143,14 @@ async def test_reporting_many_new_topics_does_not_block_the_event_loop(
         wanted = [CreatableTopic(name=n, num_partitions=1, replication_factor=1) for n in names]
         answer = await client.ask(CreateTopicsRequest(topics=wanted), 7, CreateTopicsResponse)
         assert [t.name for t in answer.topics] == told == names
-    assert max(b - a for a, b in itertools.pairwise([0, *turns])) <= CREATED_PER_TURN
+    assert max(b - a for a, b in itertools.pairwise([0, *turns])) <= RESOURCES_PER_TURN
 
 
 async def test_listing_many_acls_does_not_block_the_event_loop(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Writing the longest list takes longer than a broker may go without a heartbeat."""
-    monkeypatch.setattr(acls, "RULES_PER_TURN", 2)
+    monkeypatch.setattr("pegel.runtime.turns.ELEMENTS_PER_TURN", 2)
     rules = [Rule(2, 3, f"t{n // 2}", "User:a", f"10.0.0.{n}", 3, 3) for n in range(9)]
     image = MetadataImage().apply([record_of(key_of(rule)) for rule in reversed(rules)], 1)
     broker = SimpleNamespace(authorizer=object(), image=image)
@@ -162,7 +164,7 @@ async def test_listing_many_acls_does_not_block_the_event_loop(
         host_filter=None,
     )
 
-    listing = acls.describe_acls(Request(broker, asked, 3, None, "?"))  # type: ignore[arg-type]
+    listing = acls.describe_acls(Request(broker, asked, 3, None, "?", run_alone=lambda rest: rest))
     turns = 0
     while True:
         try:
@@ -172,7 +174,7 @@ async def test_listing_many_acls_does_not_block_the_event_loop(
             break
         turns += 1
     assert told == [(rule.name, rule.host) for rule in rules]
-    assert turns == 8
+    assert turns == 9  # two passes over nine rules
 
 
 class _Counted(str):

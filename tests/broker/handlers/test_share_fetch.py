@@ -235,14 +235,3 @@ async def test_a_paused_fetch_takes_no_job_after_its_session_has_ended() -> None
         await jobs(node, b"a")
         deliveries, _ = at_once(steps)
         assert not await deliveries
-
-
-async def test_a_fetch_ignores_a_topic_that_was_unknown_when_its_rights_were_checked() -> None:
-    async with running_node() as node:
-        await with_two_partitions(node, jobs=0)
-        places = [(node.topic_id("jobs"), 0)]
-        steps = paused_fetch(node.node.broker.service(Queues).groups, places)
-        await node.create("secret")
-        places.append((node.topic_id("secret"), 0))  # Another broker may have told the id earlier.
-        _, errors = at_once(steps)
-        assert errors == {places[1]: ErrorCode.UNKNOWN_TOPIC_ID}

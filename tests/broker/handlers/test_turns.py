@@ -24,8 +24,11 @@ from pegel.protocol.messages.offset_fetch import (
 )
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.schema import Message
-from pegel_broker.handlers.produce import BATCHES_PER_TURN
+from pegel.runtime.steps import ELEMENTS_PER_TURN
+from pegel_broker.handlers.turns import BATCH_COST
 from tests.broker.handlers.classic_group_requests import commit, node_with_coordinator
+
+BATCHES_PER_TURN = ELEMENTS_PER_TURN // BATCH_COST
 
 
 def _offsets_of(groups: int) -> OffsetFetchRequest:

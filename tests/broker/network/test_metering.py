@@ -11,7 +11,7 @@ from pegel.runtime.steps import ELEMENTS_PER_TURN
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.fetch import fetch
 from pegel_broker.handlers.fetch_items import FetchItems
-from pegel_broker.handlers.turns import in_order
+from pegel_broker.handlers.turns import stepwise
 from pegel_broker.network.metering import Metering
 from pegel_broker.replication.leader import consumer_fetch
 
@@ -19,7 +19,8 @@ from pegel_broker.replication.leader import consumer_fetch
 async def test_every_turn_of_a_request_counts_towards_the_quota(monkeypatch) -> None:
     seconds, charged = 0, []
 
-    def steps():
+    @stepwise
+    def handler(_request):
         nonlocal seconds
         for _ in range(5):
             seconds += 1
@@ -31,7 +32,7 @@ async def test_every_turn_of_a_request_counts_towards_the_quota(monkeypatch) -> 
         monkeypatch.setattr(broker.quotas, "charge", lambda *given: charged.append(given[-1]))
         metering = Metering(broker.quotas, node.node.listener.accounting, lambda: seconds)
         request = Request(broker, OffsetCommitRequest(), 8, "busy", "peer")
-        await metering.answer(lambda asked: in_order(asked, steps()), request, 0, None)
+        await metering.answer(handler, request, 0, None)
         assert sum(charged) == 500
 
 

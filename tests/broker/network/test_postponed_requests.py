@@ -37,9 +37,9 @@ def events(monkeypatch):
         asyncio.get_running_loop().call_soon(found.append, "turn")
         return decode(*arguments)
 
-    def handled(request, message, checked):
-        found.append(len(message.topics))
-        return respond(request, message, checked)
+    def handled(request):
+        found.append(len(request.message.topics))
+        return respond(request)
 
     monkeypatch.setattr(requests, "decode_request", decoded)
     monkeypatch.setattr(metadata, "_respond", handled)

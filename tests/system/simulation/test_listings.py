@@ -212,12 +212,12 @@ def test_a_coordinator_that_is_unloaded_during_a_list_hides_nothing(monkeypatch)
                 runtime.unload(partition)
                 runtime.load(partition, log)
 
-        async def listed(request, shards, honest=handlers._listed):
+        def listed(request, shards, honest=handlers._listed):
             if request.broker.coordinators.transactions is runtime:
                 asyncio.get_running_loop().call_soon(load_again)
-            return await honest(request, shards)
+            return honest(request, shards)
 
-        monkeypatch.setattr(handlers, "TOLD_PER_TURN", 1)
+        monkeypatch.setattr("pegel.runtime.turns.ELEMENTS_PER_TURN", 1)
         monkeypatch.setattr(handlers, "_listed", listed)
         assert told.run(_transactions(told.client.admin)) == NAMES
 

@@ -21,7 +21,7 @@ from pegel.protocol.messages.heartbeat import HeartbeatRequest
 from pegel.protocol.messages.sync_group import SyncGroupRequest
 from pegel_broker.coordinator.group.records import OffsetCommitValue
 from pegel_broker.handlers import group_offsets
-from pegel_broker.handlers.registry import answer_here
+from pegel_broker.handlers.authorization.gate import answer_here
 
 
 @pytest.fixture

@@ -21,7 +21,7 @@ from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderTopic,
 )
 from pegel.protocol.schema import Message
-from pegel_broker.handlers.registry import answer_here
+from pegel_broker.handlers.authorization.gate import answer_here
 from pegel_broker.replication.leader.list_offsets import LATEST, MAX_TIMESTAMP
 from pegel_broker.replication.results import FetchItem, FetchPlan
 

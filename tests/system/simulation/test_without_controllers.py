@@ -28,8 +28,8 @@ from pegel.protocol.messages.state_transaction import StateTransactionRequest
 from pegel.protocol.partitioning import partition_for
 from pegel.protocol.schema import Message
 from pegel.protocol.shared_state import SessionRequestKind
+from pegel_broker.handlers.authorization.gate import answer_here
 from pegel_broker.handlers.confirmed import UnconfirmedError
-from pegel_broker.handlers.registry import answer_here
 from pegel_broker.monitoring.http.views import readiness
 from pegel_broker.replication.leader.list_offsets import LATEST
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce

@@ -108,8 +108,7 @@ class AuthorizedRequest:
             if isinstance(value, str) and value:
                 return value
             if isinstance(value, UUID) and value.int:
-                topic = self.image.topics_by_id.get(value)
-                return None if topic is None else topic.name
+                return self.request.topic_name(value)
         return ""
 
     # -- responses
@@ -124,8 +123,7 @@ class AuthorizedRequest:
     def refuse(self, operation: Operation, resource: Resource, name: str = CLUSTER_NAME) -> Answer:
         """Reject the whole request."""
         error = ERRORS[resource]
-        if self.api_key == ApiKey.PRODUCE and self.message.acks == 0:
-            # There is no response to Produce with acks=0, so close the connection.
+        if not self.request.expects_response:
             raise CloseConnectionError(f"a write with acks=0 was refused, {error.name}")
         who = self.request.principal
         text = missing_right_text(str(who), words(operation), words(resource), name)
@@ -143,7 +141,7 @@ class AuthorizedRequest:
         for other in type(self.message).fields:
             setattr(kept, other.name, getattr(self.message, other.name))
         setattr(kept, field, [i for i in getattr(self.message, field) if id(i) not in gone])
-        if self.api_key == ApiKey.PRODUCE and self.message.acks == 0:
+        if not self.request.expects_response:
             raise CloseConnectionError(f"a write with acks=0 was refused, {error.name}")
         self.message = kept
         refusals: list[Any] = getattr(refusal(part, error, error.message), list_of(self.api_key))

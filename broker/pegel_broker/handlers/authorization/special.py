@@ -20,7 +20,6 @@ from pegel.protocol.messages.describe_topic_partitions import (
 from pegel.protocol.messages.find_coordinator import Coordinator, FindCoordinatorResponse
 from pegel.protocol.messages.offset_delete import OffsetDeleteResponse
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.coordinator.group.classic.states import join_refused
 from pegel_broker.handlers.authorization.authorized_request import ERRORS, AuthorizedRequest, after
@@ -28,7 +27,6 @@ from pegel_broker.handlers.context import Answer
 from pegel_broker.handlers.produce import is_transactional
 from pegel_broker.handlers.response_fields import OPERATIONS_NOT_ASKED, identity
 from pegel_broker.handlers.transaction_requests import why_none_joins
-from pegel_broker.handlers.turns import in_order
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 
 _O, _R = Operation, Resource
@@ -41,30 +39,11 @@ Special = Callable[[AuthorizedRequest], Answer]
 
 def metadata(asking: AuthorizedRequest) -> Answer:
     """Omit topics that the client may not describe; requesting one reveals nothing about it."""
-    return in_order(asking.request, _check_names_first(asking))
-
-
-def _check_names_first(asking: AuthorizedRequest) -> Steps[Answer]:
-    """Check names in turns. Ids are checked last, because their topics may be created meanwhile."""
-    checked = {}
-    for topic in asking.message.topics or ():
-        if topic.name:
-            checked[topic.name] = _may_describe(asking, topic)
-        yield 1
-    asking.image = asking.request.broker.image
-    return _metadata(asking, checked)
-
-
-def _metadata(asking: AuthorizedRequest, checked: Mapping[str, bool]) -> Answer:
     message = asking.message
     wants_all = message.topics is None or (asking.version == 0 and not message.topics)
     refusals: list[Any] = []
     if not wants_all:
-        refused = {
-            id(t): t
-            for t in message.topics
-            if not (checked[t.name] if t.name in checked else _may_describe(asking, t))
-        }
+        refused = {id(t): t for t in message.topics if not _may_describe(asking, t)}
         missing = [
             t
             for t in message.topics
@@ -485,12 +464,12 @@ def shared_state(asking: AuthorizedRequest) -> Answer:
 
 
 def fetch(asking: AuthorizedRequest) -> Answer:
-    """The handler checks each partition: a session lists them only once, and ACLs may change."""
+    """Only the fetch session knows the topics, so the handler asks ``read_error`` for each."""
     return asking.go_on()
 
 
 def share_fetch(asking: AuthorizedRequest) -> Answer:
-    """The handler checks each partition, like that of Fetch."""
+    """The topics are checked like those of Fetch."""
     group_id = asking.message.group_id or ""
     if not asking.may(_O.READ, _R.GROUP, group_id):
         return asking.refuse(_O.READ, _R.GROUP, group_id)

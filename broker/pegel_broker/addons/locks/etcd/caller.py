@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine, Mapping
-from functools import partial
 from typing import TypeVar
 from zlib import crc32
 
@@ -18,9 +17,8 @@ from pegel.protocol.messages.watch_state import WatchStateRequest, WatchStateRes
 from pegel.protocol.schema import Message
 from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
-from pegel_broker.handlers.authorization.gate import answer as answer_within
+from pegel_broker.handlers.authorization import gate
 from pegel_broker.handlers.context import Broker, Request
-from pegel_broker.handlers.registry import handlers
 from pegel_broker.network.metering import Metering
 
 CLIENT_ID = "http"
@@ -103,13 +101,10 @@ class Caller:
     async def _ask(self, message: Message, expected: type[M]) -> M:
         broker = self.broker
         request = Request(broker, message, 0, CLIENT_ID, self.peer, principal=self._principal)
-        handler = handlers()[message.api_key]
-        if broker.authorizer is not None:
-            handler = partial(answer_within, broker.authorizer, handler)
         if broker.quotas.active:
-            answer = self._metering.answer(handler, request, 0, self)
+            answer = self._metering.answer(gate.answer, request, 0, self)
         else:
-            answer = handler(request)
+            answer = gate.answer(request)
         response = answer if isinstance(answer, Message) or answer is None else await answer
         assert isinstance(response, expected)
         if self._muted:  # the client does not know of quotas, so its response has to wait

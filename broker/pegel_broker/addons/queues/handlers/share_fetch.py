@@ -16,7 +16,6 @@ from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
 from pegel.protocol.schema import Message
 from pegel.runtime.turns import completed
-from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.addons.queues.feature import share_groups_offered
 from pegel_broker.addons.queues.handlers.share_groups import NOT_OFFERED, prepare_persister
 from pegel_broker.addons.queues.leader.fetch import Delivery
@@ -28,6 +27,7 @@ from pegel_broker.addons.queues.leader.partition import (
 from pegel_broker.addons.queues.leader.sessions import FINAL, FIRST, Owner, Place, ShareSessionError
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
+from pegel_broker.handlers.authorization.gate import read_error
 from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
@@ -65,7 +65,7 @@ async def share_fetch(request: Request[f.ShareFetchRequest]) -> f.ShareFetchResp
         _follow(request, owner, epoch)
     except ShareSessionError as error:
         return f.ShareFetchResponse(error_code=error.code, error_message=str(error))
-    acknowledged = _acknowledge(request, owner, message.topics)
+    acknowledged = _acknowledge(request, owner)
     deliveries: Mapping[SharePartitionKey, Delivery] = {}
     errors: dict[Place, ErrorCode] = {}
     if epoch == FINAL:
@@ -77,12 +77,13 @@ async def share_fetch(request: Request[f.ShareFetchRequest]) -> f.ShareFetchResp
         if message.dead_letter_topic:
             groups.on_members_letter_topic(owner[0], message.dead_letter_topic)
         if not message.is_renew_ack:
+            is_outdated = ErrorCode.UNKNOWN_TOPIC_ID in errors.values()
             asking = groups.fetch(
                 *owner,
                 allowed,
                 max_records=message.max_records,
                 max_bytes=min(message.max_bytes, broker.replicas.options.answer_max_bytes),
-                max_wait=message.max_wait_ms / 1000,
+                max_wait=0.0 if is_outdated else message.max_wait_ms / 1000,
                 whole=message.share_acquire_mode == _WHOLE_BATCHES,
                 waiting_from=message.waiting_from,
             )
@@ -109,7 +110,7 @@ async def share_acknowledge(
         _follow(request, owner, epoch)
     except ShareSessionError as error:
         return a.ShareAcknowledgeResponse(error_code=error.code, error_message=str(error))
-    acknowledged = _acknowledge(request, owner, message.topics)
+    acknowledged = _acknowledge(request, owner)
     if epoch == FINAL:
         _close(request, owner)
     outcomes = await _settled(acknowledged)
@@ -163,22 +164,14 @@ def _forgotten(message: f.ShareFetchRequest) -> list[Place]:
 def _readable(
     request: Request[Message], places: Iterable[Place]
 ) -> tuple[list[Place], dict[Place, ErrorCode]]:
-    """What the client is authorized to read, and the rest."""
-    authorizer, topics = request.broker.authorizer, request.broker.image.topics_by_id
+    """The partitions that the gate admits, and the errors of the others."""
     allowed: list[Place] = []
     refused: dict[Place, ErrorCode] = {}
     for topic_id, of_topic in groupby(places, itemgetter(0)):
-        topic = topics.get(topic_id)
-        if (
-            authorizer is None
-            or topic is None
-            or authorizer.allows(
-                request.principal, request.address, Operation.READ, Resource.TOPIC, topic.name
-            )
-        ):
-            allowed += of_topic
+        if error := read_error(request, topic_id):
+            refused |= dict.fromkeys(of_topic, error)
         else:
-            refused |= dict.fromkeys(of_topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+            allowed += of_topic
     return allowed, refused
 
 
@@ -205,11 +198,11 @@ def _said(topics: Iterable[Any]) -> dict[Place, list[Acknowledgement]]:
 
 
 def _acknowledge(
-    request: Request[Message], owner: Owner, topics: Iterable[Any]
+    request: Request[f.ShareFetchRequest | a.ShareAcknowledgeRequest], owner: Owner
 ) -> dict[Place, _AcknowledgeResult | asyncio.Future[ErrorCode]]:
     found: dict[Place, _AcknowledgeResult | asyncio.Future[ErrorCode]] = {}
-    message: Any = request.message
-    said = _said(topics)
+    message = request.message
+    said = _said(message.topics)
     allowed, refused = _readable(request, said)
     found.update(
         {place: _AcknowledgeResult(error, error.message) for place, error in refused.items()}

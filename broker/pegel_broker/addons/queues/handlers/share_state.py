@@ -17,7 +17,8 @@ from pegel.protocol.messages import read_share_group_state as r
 from pegel.protocol.messages import read_share_group_state_summary as s
 from pegel.protocol.messages import write_share_group_state as w
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import ELEMENTS_PER_TURN
+from pegel.runtime.steps import listed
+from pegel.runtime.turns import completed
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import (
     SharePartitionKey,
@@ -29,7 +30,7 @@ from pegel_broker.coordinator.runtime.effects import Effects, Moment
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.handlers.context import Broker, Request
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.turns import WRITES_PER_TURN
+from pegel_broker.handlers.turns import WRITE_COST
 
 # With the moment, the key, the partition's part of the request, and who waits.
 Operation = Callable[[ShareStateShard, Moment, SharePartitionKey, Any, object], Effects]
@@ -44,22 +45,20 @@ async def _each(
 ) -> list[Any]:
     """Run the operation for every partition of the request, and collect the results in order."""
     message: Any = request.message
-    is_allowed = request.is_for_brokers
-    asked = []
-    for topic in message.topics:
-        for p in topic.partitions:
-            key = SharePartitionKey(message.group_id, topic.topic_id, p.partition)
-            handle = _ask(request.broker, key, operation, p) if is_allowed else None
-            asked.append((topic.topic_id, p, handle))
-            if len(asked) % WRITES_PER_TURN == 0:
-                await asyncio.sleep(0)
-    results = []
-    for topic_id, p, handle in asked:
-        answer = _REFUSED if handle is None else await handle
-        results.append(topic_result(topic_id=topic_id, partitions=[partition_result(p, answer)]))
-        if len(results) % ELEMENTS_PER_TURN == 0:
-            await asyncio.sleep(0)
-    return results
+    asked = [
+        (SharePartitionKey(message.group_id, topic.topic_id, p.partition), p)
+        for topic in message.topics
+        for p in topic.partitions
+    ]
+    answers = [_REFUSED] * len(asked)
+    if request.is_for_brokers:
+        begun = (_ask(request.broker, key, operation, p) for key, p in asked)
+        answers = [await handle for handle in await completed(listed(begun, WRITE_COST))]
+    results = (
+        topic_result(topic_id=key.topic_id, partitions=[partition_result(p, answer)])
+        for (key, p), answer in zip(asked, answers, strict=True)
+    )
+    return await completed(listed(results))
 
 
 def _ask(

@@ -229,8 +229,6 @@ class ShareGroups:
             waiting_from=waiting_from,
         )
         errors, session = {}, self.sessions.get((group_id, member))
-        # The member's rights were checked only for the topics that are known now.
-        topics = self._replicas.image.topics_by_id
         try:
             # Releasing an earlier session later would take this session's records away.
             while self._release_some((group_id, member)):
@@ -238,9 +236,7 @@ class ShareGroups:
             for place in places:
                 if self.sessions.get((group_id, member)) is not session:
                     break  # The session has ended, and nothing would release further partitions.
-                if place[0] not in topics:
-                    errors[place] = ErrorCode.UNKNOWN_TOPIC_ID
-                elif error := self._join(fetch, SharePartitionKey(group_id, *place)):
+                if error := self._join(fetch, SharePartitionKey(group_id, *place)):
                     errors[place] = error
                 yield _ELEMENTS_PER_PARTITION
         except GeneratorExit:  # The client has disconnected.
