@@ -30,7 +30,6 @@ _OF_CLIENT = (
     "producer/accumulator",
     "producer/appender",
     "producer/batch",
-    "producer/frames",
     "producer/headers",
     "producer/idempotence",
     "producer/partitioner",

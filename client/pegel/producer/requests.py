@@ -18,16 +18,23 @@ from pegel.errors import (
 )
 from pegel.producer.accumulator import PartitionQueue
 from pegel.producer.batch import ProducerBatch
-from pegel.producer.frames import PRODUCE_KEY, TOPIC_IDS_FROM, Answers, read_response, write_request
 from pegel.producer.idempotence import NO_SEQUENCE
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.produce import (
+    PartitionProduceData,
+    PartitionProduceResponse,
+    ProduceRequest,
+    ProduceResponse,
+    TopicProduceData,
+)
 from pegel.protocol.record_batch import Codec
-from pegel.protocol.schema import Buffer
+from pegel.protocol.schema import NULL_UUID
 from pegel.runtime.plurals import counted, span
 
 # The batches of one request, which has at most one from each queue.
 Batches = dict[PartitionQueue, ProducerBatch]
 
+_TOPIC_IDS_FROM: Final = 13
 # Kafka before 2.1 does not know the codec (KIP-110): it would store records that none of its
 # consumers can read.
 _ZSTD_FROM: Final = 7
@@ -181,7 +188,7 @@ class InFlight:
     ) -> None:
         self.broker, self.connection = broker, connection
         self.batches = batches
-        self.names: dict[bytes, str] = {}  # of the topics, by their form in the request
+        self.names: dict[int, str] = {}  # of the topics, by id
         self.sent_at, self.deadline = sent_at, deadline
         self.done = False
         self.version = 0
@@ -195,8 +202,8 @@ class InFlight:
         codec: Codec,
         transactional_id: str | None = None,
         newest: int | None = None,
-    ) -> list[Buffer]:
-        """The frame for encoded batches; also sets its ``version``.
+    ) -> ProduceRequest:
+        """The request for encoded batches; also sets its ``version``.
 
         Args:
             timeout: seconds that the client waits for the response.
@@ -205,33 +212,28 @@ class InFlight:
         Raises:
             UnsupportedVersionError: the broker does not support Produce, or not with this codec.
         """
-        ids: list[int] = []
-        for queue in self.batches:
-            known = view.topics.get(queue.topic)
-            ids.append(0 if known is None else known.topic_id.int)
-            if not ids[-1]:
-                newest = min(newest or TOPIC_IDS_FROM, TOPIC_IDS_FROM - 1)
-        connection = self.connection
-        self.version = connection.version_for(PRODUCE_KEY, newest)
+        topics: dict[str, TopicProduceData] = {}
+        for batch in self.batches.values():
+            if batch.topic not in topics:
+                known = view.topics.get(batch.topic)
+                topic_id = NULL_UUID if known is None else known.topic_id
+                topics[batch.topic] = TopicProduceData(name=batch.topic, topic_id=topic_id)
+                self.names[topic_id.int] = batch.topic
+            data = PartitionProduceData(index=batch.partition, records=batch.encoded)
+            topics[batch.topic].partition_data.append(data)
+        if NULL_UUID.int in self.names:
+            newest = min(newest or _TOPIC_IDS_FROM, _TOPIC_IDS_FROM - 1)
+        self.version = self.connection.version_for(ProduceRequest.api_key, newest)
         if self.version < _ZSTD_FROM and codec is Codec.ZSTD:
             raise UnsupportedVersionError(
                 f"{self.broker.endpoint} is too old for records compressed with zstd: use lz4, "
                 "snappy, gzip or none"
             )
-        topics: dict[bytes, list[ProducerBatch]] = {}
-        by_id = self.version >= TOPIC_IDS_FROM
-        for number, batch in enumerate(self.batches.values()):
-            topic = ids[number].to_bytes(16, "big") if by_id else batch.topic.encode()
-            topics.setdefault(topic, []).append(batch)
-            self.names[topic] = batch.topic
-        return write_request(
-            topics,
-            self.version,
-            connection.next_correlation_id,
-            connection.client_id,
-            transactional_id,
-            acks,
-            int(timeout * _BROKER_SHARE * 1000),
+        return ProduceRequest(
+            transactional_id=transactional_id,
+            acks=acks,
+            timeout_ms=int(timeout * _BROKER_SHARE * 1000),
+            topic_data=list(topics.values()),
         )
 
     def note_epochs(self, view: ClusterView) -> None:
@@ -240,5 +242,10 @@ class InFlight:
             leader = view.partition(queue.topic, queue.partition)
             queue.tried_epoch = -1 if leader is None else leader.leader_epoch
 
-    def read(self, frame: memoryview) -> Answers:
-        return read_response(frame, self.version, self.names)
+    def answers(self, response: ProduceResponse) -> dict[tuple[str, int], PartitionProduceResponse]:
+        """Return the response's partitions by topic name and partition number."""
+        return {
+            (topic.name or self.names.get(topic.topic_id.int, ""), answer.index): answer
+            for topic in response.responses
+            for answer in topic.partition_responses
+        }

@@ -29,7 +29,6 @@ from pegel.errors import (
 from pegel.metrics import clients
 from pegel.producer.accumulator import BufferMemory, PartitionQueue
 from pegel.producer.batch import BatchResult, ProducerBatch
-from pegel.producer.frames import PRODUCE_KEY, Answers
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity, SequenceState
 from pegel.producer.losses import Losses
 from pegel.producer.partitioner import key_partitioner
@@ -49,8 +48,10 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import (
     NodeEndpoint,
     PartitionProduceResponse,
+    ProduceResponse,
 )
 from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
+from pegel.protocol.schema import Message
 from pegel.runtime.plurals import counted
 
 _WATCH_INTERVAL = 0.1
@@ -478,7 +479,7 @@ class Sender:
 
     def _write(self, sent: InFlight, timeout: float) -> None:
         acks, gate, connection = self._acks, self._gate, sent.connection
-        frame = sent.build(
+        request = sent.build(
             self._view,
             acks=acks,
             timeout=timeout,
@@ -486,12 +487,12 @@ class Sender:
             transactional_id=None if gate is None else gate.transactional_id,
             newest=None if gate is None else gate.newest_produce,
         )
-        pending = None if acks == 0 else (partial(self._on_done, sent), PRODUCE_KEY, sent.read)
-        connection.send_frame(frame, pending)
+        on_answer = None if acks == 0 else partial(self._on_done, sent)
+        connection.send_to(on_answer, request, sent.version)
 
     # -- responses
 
-    def _on_done(self, sent: InFlight, response: Answers | PegelError) -> None:
+    def _on_done(self, sent: InFlight, response: Message | PegelError) -> None:
         """A response arrived, or it is certain that none will."""
         if sent.done:
             return
@@ -500,20 +501,23 @@ class Sender:
         self._unanswered -= 1
         if self._closed:
             return
-        if not isinstance(response, Answers):
+        if isinstance(response, PegelError):
             self._on_request_failed(sent, response)
             return
+        assert isinstance(response, ProduceResponse)
         now = self._now()
         if response.throttle_time_ms > 0 and sent.version >= THROTTLED_FROM:
             sent.broker.pause(now, now + response.throttle_time_ms / 1000)
+        answers = sent.answers(response)
         for queue, batch in sent.batches.items():
-            answer = response.results.get((queue.topic, queue.partition))
+            answer = answers.get((queue.topic, queue.partition))
             if answer is None:
-                answer = PartitionProduceResponse(index=queue.partition, error_code=13)
-            if isinstance(answer, BatchResult):
-                self._on_written(queue, batch, answer)
+                answer = PartitionProduceResponse(error_code=ErrorCode.NETWORK_EXCEPTION)
+            if answer.error_code:
+                self._on_refused(queue, batch, answer, response.node_endpoints, now)
             else:
-                self._on_refused(queue, batch, answer, response.endpoints, now)
+                result = BatchResult(answer.base_offset, answer.log_append_time_ms)
+                self._on_written(queue, batch, result)
             if queue.idle:
                 self._active.pop(queue, None)
         if self._active:

@@ -51,7 +51,7 @@ MAX_RESPONSE_ELEMENTS = 5_000_000
 
 M = TypeVar("M", bound=Message)
 
-DECODE_ERRORS = (ProtocolError, struct.error, IndexError, ValueError, OverflowError)
+_DECODE_ERRORS = (ProtocolError, struct.error, IndexError, ValueError, OverflowError)
 _HEADER_SIZE: Final = 10
 _read_header: Final = struct.Struct(">hhih").unpack_from
 _read_int32: Final = struct.Struct(">i").unpack_from
@@ -71,13 +71,6 @@ class RequestHeader(NamedTuple):
     body_offset: int
 
 
-def request_head(api_key: int, version: int, correlation_id: int, client_id: str | None) -> bytes:
-    """Return room for a frame's size, and a request's header up to its tagged fields."""
-    name = b"" if client_id is None else client_id.encode()
-    length = -1 if client_id is None else len(name)
-    return _request_head(api_key, version, correlation_id, length) + name
-
-
 def encode_request(
     message: Message, version: int, correlation_id: int, client_id: str | None
 ) -> list[Buffer]:
@@ -87,7 +80,9 @@ def encode_request(
         ValueError: a number does not fit into its field.
     """
     cls = type(message)
-    writer = Writer(request_head(cls.api_key, version, correlation_id, client_id))
+    name = b"" if client_id is None else client_id.encode()
+    length = -1 if client_id is None else len(name)
+    writer = Writer(_request_head(cls.api_key, version, correlation_id, length) + name)
     if version >= cls.flexible_from:
         writer.buffer.append(0)  # no tagged fields
     try:
@@ -127,7 +122,7 @@ def read_request_header(frame: memoryview) -> RequestHeader:
             position = skip_tagged_fields(frame, position) if frame[position] else position + 1
     except (struct.error, UnicodeDecodeError, IndexError) as error:
         raise ProtocolError(f"bad request header: {error}") from None
-    return tuple.__new__(RequestHeader, (api_key, version, correlation_id, client_id, position))
+    return RequestHeader(api_key, version, correlation_id, client_id, position)
 
 
 def skip_tagged_fields(frame: memoryview, position: int) -> int:
@@ -165,7 +160,7 @@ def decode_request(
             f"{cls.__name__} v{version}: more array elements than the limit of {max_elements:,}; "
             "send several smaller requests"
         ) from None
-    except DECODE_ERRORS as error:
+    except _DECODE_ERRORS as error:
         raise ProtocolError(f"{cls.__name__} v{version}: {error}") from None
     return message
 
@@ -244,6 +239,6 @@ def decode_response(response_type: type[M], version: int, frame: memoryview) -> 
         message, position = decode(frame, position, MAX_RESPONSE_ELEMENTS, None)
         if position != len(frame):
             raise ProtocolError(f"{len(frame) - position} bytes after its end")
-    except DECODE_ERRORS as error:
+    except _DECODE_ERRORS as error:
         raise ProtocolError(f"{response_type.__name__} v{version}: {error}") from None
     return message

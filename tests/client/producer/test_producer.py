@@ -9,6 +9,7 @@ import pytest
 
 from dev.support.fake_apis import HANDLERS
 from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
+from dev.support.node import unhurried_node
 from dev.support.tiers import quick_first
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
@@ -693,3 +694,12 @@ async def test_of_a_batch_that_was_split_only_what_nobody_awaited_is_told(waits:
                 await producer.close()
             assert "2 records" in caught.value.__notes__[-1]
         assert handled == waits
+
+
+async def test_a_client_without_an_id_can_send():
+    """The options accept None, so the annotations that compiled code enforces must allow it."""
+    async with unhurried_node() as node:
+        await node.create("t")
+        host, port = node.node.addresses.client
+        async with AsyncClient(f"{host}:{port}", options=ClientOptions(client_id=None)) as client:
+            assert (await client.send("t", b"v")).offset == 0

@@ -16,7 +16,6 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 
 from pegel.protocol.schema import (
-    NULL_UUID,
     Struct,
     StructType,
     array,
@@ -26,7 +25,7 @@ from pegel.protocol.schema import (
     string,
     uuid_,
 )
-from pegel.protocol.wire import read_unsigned_varint, unsigned_varint, uuid_of
+from pegel.protocol.wire import uuid_of
 from pegel_broker.coordinator.group.offsets import NO_EXPIRY, CommittedOffset
 from pegel_broker.coordinator.runtime.effects import Record
 from pegel_broker.coordinator.runtime.record_codec import RecordError, decode, encode, version_of
@@ -44,18 +43,8 @@ OFFSET_COMMIT_WITH_EXPIRY_VERSION = 1
 GROUP_METADATA_VERSION = 3
 NEWEST_READABLE_VERSION = 4
 FLEXIBLE_FROM = 4
-_WITH_EPOCH_FROM = 3
-_TOPIC_ID_TAG, _ID_BYTES = 0, 16
+_ID_BYTES = 16
 _LOG_EPOCH_TAG, _STALE_TAG = 10_000, 10_001  # far above the tags that Kafka assigns
-_INT16, _INT64 = struct.Struct(">h"), struct.Struct(">q")
-_VERSION_AND_OFFSET = struct.Struct(">hq")
-_VERSION_OFFSET_AND_EPOCH, _TIME_AND_TAGS = struct.Struct(">hqi"), struct.Struct(">qB")
-_new = tuple.__new__  # The constructor of a named tuple takes several times as long.
-_EMPTY_STRING = b"\1"
-# A tagged field begins with its tag and its size.
-_BEFORE_TOPIC_ID = bytes([_TOPIC_ID_TAG, _ID_BYTES])
-_BEFORE_LOG_EPOCH = bytes([*unsigned_varint(_LOG_EPOCH_TAG), _INT32.size])
-_BEFORE_STALE = bytes([*unsigned_varint(_STALE_TAG), _INT64.size])
 
 
 class OffsetCommitKey(Struct):
@@ -124,42 +113,26 @@ def offset_record(
 ) -> Record:
     encoded = offset = None
     if value is not None:
-        expires = value.expire_timestamp != NO_EXPIRY
-        fields = (
-            value.offset,
-            value.leader_epoch,
-            value.metadata,
-            value.commit_timestamp,
-            value.expire_timestamp,
-            value.topic_id,
-            value.commit_timestamp,
-            value.log_epoch,
-            -1 if expires else value.stale_up_to,
-        )
-        offset = _new(CommittedOffset, fields)
-        encoded = _write_expiring_offset(value) if expires else _write_offset(value)
+        offset = _committed(value)
+        if value.expire_timestamp == NO_EXPIRY:
+            encoded = _value(value, OFFSET_COMMIT_VERSION)
+        else:
+            encoded = _write_expiring_offset(value)
     key = _offset_key_prefix(group, topic) + _INT32.pack(partition)
-    return _new(Record, (key, encoded, _new(OffsetRecord, (group, topic, partition, offset))))
+    return Record(key, encoded, OffsetRecord(group, topic, partition, offset))
 
 
-def _write_offset(value: OffsetCommitValue) -> bytes:
-    """Encode an offset as the generic encoder does, which takes several times as long.
-
-    The thousands of offsets of a commit form one write, so they are encoded without a pause.
-    """
-    tagged = []
-    if topic_id := value.topic_id.int:
-        tagged.append(_BEFORE_TOPIC_ID + topic_id.to_bytes(_ID_BYTES))
-    if value.log_epoch != -1:
-        tagged.append(_BEFORE_LOG_EPOCH + _INT32.pack(value.log_epoch))
-    if value.stale_up_to != -1:
-        tagged.append(_BEFORE_STALE + _INT64.pack(value.stale_up_to))
-    text = value.metadata.encode()
-    return (
-        _VERSION_OFFSET_AND_EPOCH.pack(OFFSET_COMMIT_VERSION, value.offset, value.leader_epoch)
-        + (unsigned_varint(len(text) + 1) + text if text else _EMPTY_STRING)
-        + _TIME_AND_TAGS.pack(value.commit_timestamp, len(tagged))
-        + b"".join(tagged)
+def _committed(value: OffsetCommitValue) -> CommittedOffset:
+    return CommittedOffset(
+        value.offset,
+        value.leader_epoch,
+        value.metadata,
+        value.commit_timestamp,
+        value.expire_timestamp,
+        value.topic_id,
+        value.commit_timestamp,
+        value.log_epoch,
+        value.stale_up_to if value.expire_timestamp == NO_EXPIRY else -1,
     )
 
 
@@ -241,67 +214,15 @@ def _group_and_topic(names: bytes) -> tuple[str, str]:
 
 
 def _read_offset(data: bytes) -> CommittedOffset:
-    """Decode an ``OffsetCommitValue``. Raises RecordError.
-
-    A broker reads every committed offset when it starts, and the generic decoder would take most of
-    that time. A test checks that this function and the generic decoder agree.
-    """
-    epoch, expires, topic_id, log_epoch, stale_up_to = -1, NO_EXPIRY, NULL_UUID, -1, -1
-    try:
-        version, offset = _VERSION_AND_OFFSET.unpack_from(data)
-        if not 0 <= version <= NEWEST_READABLE_VERSION:
-            raise ValueError(f"there is no version {version}")
-        at = _VERSION_AND_OFFSET.size
-        if version >= _WITH_EPOCH_FROM:
-            (epoch,) = _INT32.unpack_from(data, at)
-            at += _INT32.size
-        if version >= FLEXIBLE_FROM:
-            length, at = read_unsigned_varint(memoryview(data), at)
-            length -= 1
-        else:
-            (length,) = _INT16.unpack_from(data, at)
-            at += _INT16.size
-        if length < 0:
-            raise ValueError("the metadata is null")
-        metadata = data[at : at + length].decode() if length else ""
-        (committed,) = _INT64.unpack_from(data, at + length)
-        at += length + _INT64.size
-        if version >= FLEXIBLE_FROM:
-            topic_id, log_epoch, stale_up_to = _tagged_fields(memoryview(data), at)
-        elif version == OFFSET_COMMIT_WITH_EXPIRY_VERSION:
-            (expires,) = _INT64.unpack_from(data, at)
-            added = data[at + _INT64.size :]
-            if expires != NO_EXPIRY and len(added) in (_ID_BYTES, _ID_BYTES + _INT32.size):
-                topic_id = uuid_of(added[:_ID_BYTES])
-                if len(added) > _ID_BYTES:
-                    (log_epoch,) = _INT32.unpack_from(added, _ID_BYTES)
-    except (struct.error, IndexError, ValueError) as error:
-        raise RecordError(f"OffsetCommitValue: {error}") from None
-    return CommittedOffset(
-        offset, epoch, metadata, committed, expires, topic_id, committed, log_epoch, stale_up_to
-    )
-
-
-def _tagged_fields(data: memoryview, at: int) -> tuple[uuid.UUID, int, int]:
-    """Return the topic id, log epoch and ``stale_up_to`` from the tagged fields at ``at``.
-
-    Raises IndexError, ValueError or struct.error.
-    """
-    topic_id, log_epoch, stale_up_to = NULL_UUID, -1, -1
-    count, at = read_unsigned_varint(data, at)
-    for _ in range(count):
-        tag, at = read_unsigned_varint(data, at)
-        size, at = read_unsigned_varint(data, at)
-        if at + size > len(data):
-            raise ValueError("a tagged field ends beyond the end of its record")
-        if tag == _TOPIC_ID_TAG:
-            topic_id = uuid_of(bytes(data[at : at + size]))
-        elif tag == _LOG_EPOCH_TAG:
-            (log_epoch,) = _INT32.unpack(data[at : at + size])
-        elif tag == _STALE_TAG:
-            (stale_up_to,) = _INT64.unpack(data[at : at + size])
-        at += size
-    return topic_id, log_epoch, stale_up_to
+    """Decode the value of an offset. Raises RecordError."""
+    value: OffsetCommitValue = _read(OffsetCommitValue, data)
+    if value.expire_timestamp != NO_EXPIRY:  # see ``_write_expiring_offset``
+        added = data[len(_value(value, OFFSET_COMMIT_WITH_EXPIRY_VERSION)) :]
+        if len(added) in (_ID_BYTES, _ID_BYTES + _INT32.size):
+            value.topic_id = uuid_of(added[:_ID_BYTES])
+            if len(added) > _ID_BYTES:
+                (value.log_epoch,) = _INT32.unpack_from(added, _ID_BYTES)
+    return _committed(value)
 
 
 def _value(value: Struct, version: int) -> bytes:

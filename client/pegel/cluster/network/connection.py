@@ -6,7 +6,7 @@ import asyncio
 import functools
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Any, NamedTuple, TypeVar
+from typing import NamedTuple, TypeVar
 
 from pegel.cluster.network.other_services import (
     CONTROLLER_APIS,
@@ -31,7 +31,7 @@ from pegel.protocol.framing import DEFAULT_MAX_FRAME_BYTES, FrameProtocol
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.non_ignorable import UnsupportedFieldError
-from pegel.protocol.schema import Buffer, Message
+from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.encryption import speaks_tls
 from pegel.runtime.handshakes import PASSING, Cause, HandshakeError
@@ -94,8 +94,8 @@ _TLS_ALERT = 0x1503
 
 # Called with a response, or with the reason why there will be none.
 OnAnswer = Callable[[Message | ConnectionFailedError], None]
-# An unanswered request: whom to call, its API key, and the function that decodes its response.
-Pending = tuple[Callable[[Any], None], int, Callable[[memoryview], object]]
+# An unanswered request: whom to call, and its API key and version.
+_Pending = tuple[OnAnswer, int, int]
 _API_VERSIONS = int(ApiKey.API_VERSIONS)
 
 
@@ -183,7 +183,7 @@ class Connection:
         # What the broker supports: API key, lowest and highest version.
         self._offered: tuple[tuple[int, int, int], ...] = ()
         self._wire = _Wire(self, max_frame_bytes)
-        self._pending: dict[int, Pending] = {}
+        self._pending: dict[int, _Pending] = {}
         self.next_correlation_id = 1
 
     @classmethod
@@ -382,10 +382,13 @@ class Connection:
         self.send_to(partial(_settle, future), message, version)
         return future
 
-    def send_to(self, on_answer: OnAnswer, message: Message, version: int | None = None) -> None:
+    def send_to(
+        self, on_answer: OnAnswer | None, message: Message, version: int | None = None
+    ) -> None:
         """Send a request; ``on_answer`` gets the response, or an error if there will be none.
 
-        It is called in the same iteration of the event loop that receives the response.
+        It is called in the same iteration of the event loop that receives the response. Pass
+        None for a request that has no response, such as Produce with acks=0.
 
         Raises:
             ConnectionFailedError: already closed.
@@ -400,21 +403,8 @@ class Connection:
             frame = encode_request(message, version, self.next_correlation_id, self.client_id)
         except UnsupportedFieldError as error:
             raise self._too_old(api_key, error) from None
-        decode = _decode_greeting if api_key == _API_VERSIONS else decode_response
-        self.send_frame(frame, (on_answer, api_key, partial(decode, RESPONSES[api_key], version)))
-
-    def send_frame(self, frame: list[Buffer], pending: Pending | None) -> None:
-        """Send a request that was encoded with ``next_correlation_id``.
-
-        ``pending`` is None if there will be no response, as for Produce with acks=0.
-
-        Raises:
-            ConnectionFailedError: already closed.
-        """
-        if self.closed:
-            raise ConnectionFailedError(f"the connection to {self.address} is closed")
-        if pending is not None:
-            self._pending[self.next_correlation_id] = pending
+        if on_answer is not None:
+            self._pending[self.next_correlation_id] = on_answer, api_key, version
             if self._needs_watch:
                 self._needs_watch = False
                 asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
@@ -558,13 +548,14 @@ class Connection:
         self._wire.abort()
 
     def _on_frame(self, frame: memoryview) -> None:
-        pending: Pending | None = None
+        pending: _Pending | None = None
         try:
             pending = self._pending.pop(read_correlation_id(frame), None)
             if pending is None:
                 raise ProtocolError("a response without a request")
-            on_answer, api_key, decode = pending
-            response = decode(frame)
+            on_answer, api_key, version = pending
+            decode = _decode_greeting if api_key == _API_VERSIONS else decode_response
+            response = decode(RESPONSES[api_key], version, frame)
         except ProtocolError as error:
             # Nothing that follows on this connection can be trusted.
             reason = f"broke the protocol: {error}"

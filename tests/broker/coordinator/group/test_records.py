@@ -140,22 +140,6 @@ def test_records_of_older_brokers_are_read() -> None:
     assert (found.value.offset, found.value.leader_epoch, found.value.metadata) == (5, -1, "m")
 
 
-def test_offsets_are_written_as_the_generic_encoder_writes_them() -> None:
-    random = Random(1)
-    for _ in range(300):
-        value = OffsetCommitValue(
-            offset=random.choice([-1, random.getrandbits(63)]),
-            metadata="é" * random.choice([0, 1, 70]),
-            commit_timestamp=random.getrandbits(41),
-            leader_epoch=random.randrange(-1, 2),
-            topic_id=uuid.UUID(int=random.choice([0, random.getrandbits(128)])),
-            log_epoch=random.randrange(-1, 2),
-            stale_up_to=random.choice([-1, 0, 2**63 - 1]),
-        )
-        written = offset_record("g", "t", 1, value).value
-        assert (type(written), written) == (bytes, encode(value, 4, flexible=True))
-
-
 def test_offsets_are_read_as_the_generic_decoder_reads_them() -> None:
     """In every version, and also if a byte is damaged or the end is missing."""
     random, key = Random(1), offset_record("g", "t", 1, None).key
