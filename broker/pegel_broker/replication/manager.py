@@ -47,9 +47,9 @@ from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.pace import ReplicaPace
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.replication.partition.replica import (
-    COUNTED_WITHIN,
+    CATCH_UP_SECONDS,
     LocalReplica,
-    followed_up_to,
+    wait_for_followers,
 )
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_broker.replication.partition.standing import WAIT, Rule, Standing
@@ -259,8 +259,8 @@ class ReplicaManager:
     async def count_all(self, asked: Iterable[tuple[str, int]]) -> None:
         """Wait briefly until the high watermarks cover the records written with acks=1."""
         found = await completed(listed(starmap(self._partitions.get, asked)))
-        ends = [(replica, replica.alone_until) for replica in found if replica is not None]
-        await followed_up_to(ends, self.clock.monotonic() + COUNTED_WITHIN)
+        ends = [(replica, replica.acked_early_offset) for replica in found if replica is not None]
+        await wait_for_followers(ends, self.clock.monotonic() + CATCH_UP_SECONDS)
 
     def standing(self, replica: LocalReplica) -> Standing:
         """Return which operations this replica may serve now."""
@@ -346,7 +346,7 @@ class ReplicaManager:
 
     def is_checking(self, replica: LocalReplica) -> bool:
         """Whether a batch for this partition is being checked in a thread before its append."""
-        return replica in self.validation_queue.lines
+        return replica in self.validation_queue.queued
 
     def end_transaction(
         self,
@@ -372,9 +372,11 @@ class ReplicaManager:
         self.clients.on_records()
         return await self._producing.restore(topic, partition, records, timeout_ms)
 
-    def append_for_all(self, replica: LocalReplica, records: memoryview) -> tuple[ErrorCode, int]:
+    def append_for_coordinator(
+        self, replica: LocalReplica, records: memoryview
+    ) -> tuple[ErrorCode, int]:
         """Append a coordinator's batch. Returns an error code and the offset after the batch."""
-        return self._appender.append_for_all(replica, records)
+        return self._appender.append_for_coordinator(replica, records)
 
     def on_follower_request(self, follower: int, max_bytes: int) -> bool:
         """Note whether a follower's disk has room, and return whether the follower is known.

@@ -54,8 +54,8 @@ class Session:
     fenced before it has applied this index, its request is ignored. The reason is that such a
     request predates the unfencing, and the broker has been granted a lease since.
 
-    ``replaceable_at`` is set while the broker is only given the benefit of the doubt. From then
-    on it has no lease, so a new process with its id need not wait for the ``deadline``.
+    ``replaceable_at`` is set if the session outlasts the broker's lease. From that time on, a new
+    process with the same id may register without waiting for the ``deadline``.
 
     The attribute ``features`` is None until the broker has reported which features it supports.
     ``NodeStatus`` explains the attributes ``clock_ahead_ms`` and ``unreachable``.
@@ -76,10 +76,10 @@ class Session:
     slow_brokers: tuple[SlowBroker, ...] = ()
     load: ProcessorLoad = NO_LOAD
     replaceable_at: float = float("inf")
-    is_spared: bool = False  # whether the deadline was extended because fencing would not help
+    is_extended: bool = False  # whether the deadline was extended because fencing would not help
 
     def on_heard(self) -> None:
-        self.connection_lost = self.is_spared = False
+        self.connection_lost = self.is_extended = False
         self.replaceable_at = float("inf")
 
 
@@ -93,8 +93,8 @@ class BrokerControl:
         self.shutdowns = Shutdowns()
         self.slowness = SlowBrokers()
         self.sessions: dict[int, Session] = {}
-        # Until when each broker that has restarted leads only where no other replica can. It may
-        # have a new address, and clients and followers may still get the old one for its name.
+        # Until this time, a restarted broker is elected only if no other replica can lead. The
+        # broker may have a new address, while DNS caches still have the old one.
         self.restarted: dict[int, float] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
         # The brokers whose latest heartbeat reported some broker as slow. The set is usually empty,
@@ -105,11 +105,11 @@ class BrokerControl:
         # if that controller has not been heard from.
         self.controllers: dict[int, levels.Abilities | None] = {}
 
-    def take_over(self, now: float, proposed: ProposedState, lull: float) -> None:
+    def take_over(self, now: float, proposed: ProposedState, recent_silence: float) -> None:
         """Give every unfenced broker a grace period, because this controller has become active.
 
         The grace period outlasts the leases that the previous controller granted. It is extended by
-        the longest time for which a live node has recently been silent (``lull``, in seconds).
+        ``recent_silence``, the most seconds for which a live node has recently been silent.
         """
         image = proposed.image
         self._gaps.clear()
@@ -119,11 +119,11 @@ class BrokerControl:
         self.deferred_changes.take_over(proposed)
         self.sessions = {
             node_id: Session(
-                now + self.options.first_heartbeat_timeout + lull,
+                now + self.options.first_heartbeat_timeout + recent_silence,
                 image.index,
                 image.index if broker.shutting_down else NEVER,
                 image.index,
-                replaceable_at=now + self.options.takeover_grace + lull,
+                replaceable_at=now + self.options.takeover_grace + recent_silence,
             )
             for node_id, broker in sorted(image.brokers.items())
             if not broker.fenced
@@ -238,14 +238,14 @@ class BrokerControl:
         caught_up = request.applied_index >= session.serve_from_index
         broker = proposed.image.brokers[broker_id]
         records: list[Record] = []
-        done = is_put_off = False
+        done = awaits_successors = False
         if request.wants_shutdown:
             session.is_stopping = True
             may_wait = request.may_wait and broker.eligible
-            is_put_off = may_wait and self.shutdowns.could_lose_records(
+            awaits_successors = may_wait and self.shutdowns.could_lose_records(
                 proposed, committed, request
             )
-            if is_put_off:
+            if awaits_successors:
                 handicaps = self.handicaps(request.shortfalls)
                 records = self.shutdowns.move_complete(
                     proposed, committed, request, handicaps, self.stopping()
@@ -273,7 +273,7 @@ class BrokerControl:
         # to take over the fenced broker's partitions.
         lease_ms = 0 if fenced else int(self.options.lease * 1000)
         return records, HeartbeatResponse(
-            0, "", caught_up, fenced, done, lease_ms, awaits_successors=is_put_off
+            0, "", caught_up, fenced, done, lease_ms, awaits_successors=awaits_successors
         )
 
     def _shut_down(
@@ -341,8 +341,12 @@ class BrokerControl:
         records: list[Record] = []
         for broker_id in sorted(self.sessions):
             session = self.sessions[broker_id]
-            if now >= session.deadline and not session.is_spared and _is_alone(proposed, broker_id):
-                session.is_spared, session.replaceable_at = True, now
+            if (
+                now >= session.deadline
+                and not session.is_extended
+                and _is_sole_replica(proposed, broker_id)
+            ):
+                session.is_extended, session.replaceable_at = True, now
                 session.deadline += max(0.0, SILENCE_MAX - self._timeout_of(broker_id))
             if now < session.deadline:
                 continue
@@ -367,7 +371,10 @@ class BrokerControl:
         return {i: s.features for i, s in self.sessions.items() if s.features is not None}
 
     def handicaps(self, shortfalls: Iterable[Shortfall] = ()) -> Handicaps:
-        """Return what speaks against successors of a leader that has reported ``shortfalls``."""
+        """Return the reasons to prefer other replicas in an election.
+
+        ``shortfalls`` says how many records each follower lacks, according to the old leader.
+        """
         return Handicaps(
             missing={((s.topic_id, s.partition), s.broker_id): s.records for s in shortfalls},
             full=self.full(),
@@ -377,7 +384,7 @@ class BrokerControl:
         )
 
     def end_restarts(self, now: float) -> bool:
-        """Forget the restarts that are long enough ago; return whether there were any."""
+        """Remove the expired entries of ``restarted``; return whether there were any."""
         before = len(self.restarted)
         self.restarted = {b: until for b, until in self.restarted.items() if now < until}
         return len(self.restarted) < before
@@ -391,7 +398,7 @@ class BrokerControl:
         return frozenset(broker for broker, s in self.sessions.items() if s.disk_full)
 
     def _judge_slowness(self, now: float, proposed: ProposedState) -> None:
-        """Pass on what live leaders report about live brokers."""
+        """Update which brokers count as slow, from the reports of unfenced leaders."""
         brokers = proposed.brokers if self._reporting_slow else {}
         live = {
             i: self.sessions[i]
@@ -439,7 +446,7 @@ def check_epoch(proposed: ProposedState, broker_id: int, broker_epoch: int) -> i
     return 0 if broker.broker_epoch == broker_epoch else ErrorCode.STALE_BROKER_EPOCH
 
 
-def _is_alone(proposed: ProposedState, broker_id: int) -> bool:
+def _is_sole_replica(proposed: ProposedState, broker_id: int) -> bool:
     """Whether this live broker has partitions, and is the only replica of each."""
     keys = proposed.partitions_of(broker_id) if proposed.eligible(broker_id) else []
     return bool(keys) and all(len(proposed.partition(key).replicas) == 1 for key in keys)

@@ -38,15 +38,15 @@ def change_to(
     assert set(new.isr) <= set(new.replicas)
     assert set(new.elr) <= set(new.replicas)
     assert last_holders(new) or not last_holders(old), "nobody could ever be elected safely again"
-    moved = (new.replicas, new.adding, new.removing, new.original, new.stand_ins)
-    if moved == (old.replicas, old.adding, old.removing, old.original, old.stand_ins):
-        moved = ((), (), (), (), ())
-    replicas, adding, removing, original, stand_ins = moved
+    assignment = (new.replicas, new.adding, new.removing, new.original, new.stand_ins)
+    if assignment == (old.replicas, old.adding, old.removing, old.original, old.stand_ins):
+        assignment = ((), (), (), (), ())  # In a record, empty means unchanged.
+    replicas, adding, removing, original, stand_ins = assignment
     # As in Kafka, removing a replica starts a new leader epoch, so that the leader forgets that
     # replica's fetch position. Otherwise the replica could be removed and added back with an empty
     # log before the leader hears of either change, and the leader would keep a stale position.
     # After a recovery of the quorum, the epoch has to stay until the first leader is elected.
-    goes = not set(old.replicas) <= set(new.replicas) and not awaits_first_leader(old)
+    removes_replica = not set(old.replicas) <= set(new.replicas) and not awaits_first_leader(old)
     return PartitionChangeRecord(
         topic_id=topic_id,
         partition=number,
@@ -54,7 +54,7 @@ def change_to(
         elr=new.elr,
         last_known_elr=new.last_known_elr,
         leader=new.leader,
-        leader_epoch=next_epoch(old, new.leader, resigned=resigned or goes),
+        leader_epoch=next_epoch(old, new.leader, resigned=resigned or removes_replica),
         partition_epoch=old.partition_epoch + 1,
         leader_recovery_state=new.leader_recovery_state,
         reason=new.reason,
@@ -92,7 +92,7 @@ def election_inputs(state: PartitionState) -> tuple[object, ...]:
     )
 
 
-def change_like(
+def copy_change(
     other: PartitionChangeRecord, topic_id: UUID, number: int, old: PartitionState
 ) -> PartitionChangeRecord:
     """Return this partition's change, copied from the change of another partition.
@@ -159,6 +159,7 @@ def next_partition(
             ISR is empty. Otherwise the current leader is kept if possible.
         ranking: the order of candidates for an unclean election, if their log ends are known.
     """
+    # These replicas have every committed record.
     trusted = tuple(
         r for r in old.replicas if r != lost and (r in old.isr or r in old.elr or r in isr)
     )

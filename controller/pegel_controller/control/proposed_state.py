@@ -6,7 +6,7 @@ from uuid import UUID
 
 from pegel.monitoring.reasons import Reason
 from pegel_controller.config import Value, topic_value, value_now
-from pegel_controller.control.partitions import change_like, election_inputs, next_partition
+from pegel_controller.control.partitions import copy_change, election_inputs, next_partition
 from pegel_controller.control.successors import NO_HANDICAPS, Handicaps
 from pegel_controller.metadata.image import (
     NO_LEADER,
@@ -300,7 +300,7 @@ class _Cause:
         if alike not in self._known:
             self._known[alike] = self._work_out(key, old, isr, prefer, policy)
         found = self._known[alike]
-        return None if found is None else change_like(found, *key, old)
+        return None if found is None else copy_change(found, *key, old)
 
     def _work_out(
         self,

@@ -38,7 +38,7 @@ class Replication:
         heard[server.node_id] = now
         # If this process was paused, it could not hear from its followers. In that case, ignore
         # their silence until the next heartbeat.
-        stood_still = paused_for(now, leader.heartbeat_at, options.heartbeat_interval)
+        was_paused = paused_for(now, leader.heartbeat_at, options.heartbeat_interval)
         # Only this method advances ``heartbeat_at``. Extra heartbeats are sent to confirm reads,
         # and if those advanced it too, they could keep postponing the check for silent followers.
         leader.heartbeat_at = next_tick(now, options.heartbeat_interval)
@@ -46,7 +46,7 @@ class Replication:
             server.memberships.newest.voters, heard, self._rounds.remembering(leader)
         )
         silent = heard_at < now - options.election_timeout_max
-        if silent and not stood_still:
+        if silent and not was_paused:
             self._role.follow(server.term, None, now)
         else:
             self.begin_round(leader, now)
@@ -224,15 +224,15 @@ class Replication:
         commit = server.log.commit_index
         if not isinstance(leader, Leader) or commit == server.log.last_index:
             return
-        held = {peer: progress.match_index for peer, progress in leader.progress.items()}
+        match_indexes = {peer: progress.match_index for peer, progress in leader.progress.items()}
         # The leader counts its own copy of an entry only once that copy is synced.
-        held[server.node_id] = server.disk.index
-        ahead = [index for index in held.values() if index > commit]
+        match_indexes[server.node_id] = server.disk.index
+        ahead = [index for index in match_indexes.values() if index > commit]
         if len(ahead) < quorum_size(len(server.memberships.newest.voters)):
             # This is the usual case: the servers that are ahead of the commit index are too few to
             # form a quorum. There is then no need to check which servers have a valid directory id.
             return
-        index = self._rounds.reached(leader, held)
+        index = self._rounds.reached(leader, match_indexes)
         # An entry of an older term is committed only together with an entry of the current term
         # (Raft paper, section 5.4.2).
         if index > commit and server.log.term_at(index) == server.term:

@@ -222,7 +222,7 @@ async def test_a_coordinator_verifies_before_it_writes_for_a_producer() -> None:
             [b"x"], timestamps=WALL_MS, producer_id=7, producer_epoch=3, transactional=True
         )
         replica = replicas.members[1].replica()
-        write = broker.manager.append_for_all
+        write = broker.manager.append_for_coordinator
         assert write(replica, memoryview(commit))[0] is ErrorCode.INVALID_TXN_STATE
         entered = asyncio.ensure_future(broker.verification.enter(replica, CLAIM, WALL_MS))
         await turns()

@@ -349,7 +349,7 @@ async def test_a_follower_elected_during_a_truncation_leads_with_the_truncated_l
         await turns()
         assert early < 2, "consumers could read what is cut off now"
         assert three.log.epochs.latest == 3
-        assert three.replica().core.is_settled
+        assert three.replica().core.has_current_high_watermark
         await replicas.until_identical(2, 3)
         assert await two.values() == [b"common"]
         assert (await replicas.produce(3, b"next")).error is ErrorCode.NONE

@@ -169,8 +169,8 @@ async def test_a_list_offsets_request_waits_only_for_records_with_acks_1() -> No
 async def test_a_consumer_waits_only_once_for_a_missing_follower(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(fetching_module, "COUNTED_WITHIN", 0.01)
-    monkeypatch.setattr(hosted_module, "LOOKS_AGAIN_SECONDS", FOR_EVER)
+    monkeypatch.setattr(fetching_module, "CATCH_UP_SECONDS", 0.01)
+    monkeypatch.setattr(hosted_module, "NEXT_FETCH_SECONDS", FOR_EVER)
 
     async with pair() as replicas:
         replicas.create(1, 2)

@@ -74,7 +74,7 @@ def test_a_follower_that_cannot_write_is_removed_at_once_unless_it_is_needed() -
     core, known = leader(1, 2, 3), links()
     known.full.add(3)
     assert core.wanted_isr(0.1, 5, LAG, links=known, min_insync_replicas=2) == (1, 2)
-    assert core.lag_of(0.1, 5, (1, 2), known).endswith("behind with a full disk")
+    assert core.describe_lag(0.1, 5, (1, 2), known).endswith("behind with a full disk")
     assert core.wanted_isr(0.1, 5, LAG, links=known, min_insync_replicas=3) is None
     core.on_fetch(0.1, 3, -1, 5, 0, 5)
     assert core.wanted_isr(0.1, 5, LAG, links=known) is None, "it has everything"

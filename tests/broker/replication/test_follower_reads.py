@@ -150,7 +150,7 @@ async def test_a_replica_that_does_not_keep_up_sends_consumers_to_the_leader(
 ) -> None:
     async with Replicas(racks=RACKS) as replicas:
         await _start(replicas)
-        replicas.members[1].replica().send_readers_elsewhere()
+        replicas.members[1].replica().on_consumer_redirected()
         await until(lambda: replicas.members[2].high_watermark == 1)
         item = FetchItem(TOPIC, UUID(int=0), 0, offset, 1 << 20)
         before = await _read_at_2(replicas, item, 0)
@@ -168,7 +168,7 @@ async def test_a_replica_that_does_not_keep_up_sends_consumers_to_the_leader(
 async def test_a_follower_outside_the_isr_serves_its_records_and_keeps_readers_once_back() -> None:
     async with Replicas(racks=RACKS) as replicas:
         await _start(replicas)
-        replicas.members[1].replica().send_readers_elsewhere()
+        replicas.members[1].replica().on_consumer_redirected()
         await until(lambda: replicas.members[2].high_watermark == 1)
         _leave_isr(replicas)
         assert _values(await replicas.fetch(2, 0, allow_follower=True)) == [b"first"]

@@ -174,7 +174,7 @@ def test_a_follower_that_lags_for_too_long_leaves_the_isr() -> None:
         _fetch(core, 10, replica, 0, 0)
     _fetch(core, 20, 2, 5, 5)
     assert core.wanted_isr(40, 5, LAG) is None
-    assert core.behind(5) == {3}
+    assert core.followers_behind(5) == {3}
     assert core.wanted_isr(40.1, 5, LAG) == (1, 2)
 
 
@@ -183,7 +183,7 @@ def test_a_follower_at_the_log_end_never_lags() -> None:
     for replica in (2, 3):
         _fetch(core, 1, replica, 5, 5)
     assert core.wanted_isr(1e9, 5, LAG) is None
-    assert not core.behind(5)
+    assert not core.followers_behind(5)
 
 
 def test_a_busy_follower_is_caught_up_as_of_its_previous_fetch() -> None:
@@ -233,7 +233,7 @@ def test_a_request_to_join_includes_no_dead_replica() -> None:
     core = _partition(eligible={1, 2})
     core.update(0, _state(1, (1, 3)), 0, 0)
     assert core.wanted_isr(1, 0, LAG) is None
-    assert core.wanted_isr(1, 0, LAG, without_gone=True) == (1,)
+    assert core.wanted_isr(1, 0, LAG, remove_ineligible=True) == (1,)
     _fetch(core, 1, 2, 0, 0)
     assert core.wanted_isr(1, 0, LAG) == (1, 2)
 

@@ -160,7 +160,7 @@ async def test_batches_that_no_replica_has_are_not_waited_for(
     why: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if why == "waited long enough":
-        monkeypatch.setattr(partition, "NEW_SECONDS", 0.0)
+        monkeypatch.setattr(partition, "NEW_LEADER_SECONDS", 0.0)
 
     async with Replicas(2) as replicas:
         replicas.create(1, 2)

@@ -41,7 +41,7 @@ async def test_a_producers_batches_keep_their_order() -> None:
         data = await replicas.until_identical(1, 2)
         stored = [(decode_batch(data, at).values, h.codec) for at, h in iter_batches(data)]
         assert stored == [([value], Codec.GZIP) for value in values]
-        assert not replicas.members[1].manager.validation_queue.lines
+        assert not replicas.members[1].manager.validation_queue.queued
 
 
 async def test_a_rejected_batch_in_the_queue_delays_nothing() -> None:

@@ -27,7 +27,7 @@ def test_a_consumer_leaves_the_follower_in_its_rack_when_that_disk_is_full():
         told.write(b"before")
         consuming = told.loop.start(consume())
         told.pass_time(2.0)
-        assert told.cluster.nodes[told.leader].node.replicas.replica("t", 0).is_read_elsewhere()
+        assert told.cluster.nodes[told.leader].node.replicas.replica("t", 0).has_follower_reads()
         for path in [path for path in machine.disk.files if path.endswith("held-room")]:
             machine.disk.remove(path)
         machine.disk.fill(0)

@@ -131,7 +131,7 @@ class ReplicaLog(LocalReplicaLog):
     def append(self, batch: bytearray) -> tuple[ErrorCode, int]:
         if not self.is_current:
             return ErrorCode.NOT_LEADER_OR_FOLLOWER, -1
-        return self._replicas.append_for_all(self.replica, memoryview(batch))
+        return self._replicas.append_for_coordinator(self.replica, memoryview(batch))
 
     def watch(self, on_high_watermark: Callable[[], None] | None) -> None:
         self.replica.on_committed = on_high_watermark

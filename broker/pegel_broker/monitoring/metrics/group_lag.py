@@ -487,7 +487,7 @@ def readable_here(replica: LocalReplica | None) -> Readable | None:
     if replica is None or replica.log.offline is not None:
         return None
     in_sync = isinstance(replica.core.state, Follower) and replica.in_sync
-    if not in_sync and not replica.core.is_settled:
+    if not in_sync and not replica.core.has_current_high_watermark:
         return None
     return Readable(replica.log.log_start_offset, replica.core.high_watermark)
 

@@ -18,7 +18,7 @@ from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.log.validation import CheckedBatch
 from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.retried_batches import (
-    ELSEWHERE,
+    FIRST_BATCH_MISSING,
     RetriedBatches,
     idempotent_header,
 )
@@ -58,7 +58,7 @@ class Appender:
         """Whether this replica's leadership allows it to accept a write with acks=1."""
         return self._refusal(replica, ACKS_LEADER, now) is None
 
-    def acks_instead_of_one(self, replica: LocalReplica, now: float) -> int:
+    def effective_acks_for_one(self, replica: LocalReplica, now: float) -> int:
         """Return the acks that a write with acks=1 actually gets.
 
         With acks=all, a former leader cannot acknowledge anything once another broker has taken
@@ -77,8 +77,8 @@ class Appender:
         not ``await`` between reading the clock for ``now`` and calling this method.
         """
         refusal = self._refusal(replica, acks, now)
-        if refusal is None and (self._retried_batches or replica.core.is_new(now)):
-            refusal = self._too_early(replica, records, now)
+        if refusal is None and (self._retried_batches or replica.core.is_newly_elected(now)):
+            refusal = self._check_retry_order(replica, records, now)
         if refusal is not None:
             return self._retried_batches.note(replica.key, records, refusal)
         log = replica.log
@@ -113,7 +113,9 @@ class Appender:
         result = refused(error, replica.log.log_start_offset)
         return self._retried_batches.note(replica.key, records, result)
 
-    def append_for_all(self, replica: LocalReplica, records: memoryview) -> tuple[ErrorCode, int]:
+    def append_for_coordinator(
+        self, replica: LocalReplica, records: memoryview
+    ) -> tuple[ErrorCode, int]:
         """Append a coordinator's batch, as with acks=all.
 
         It is up to the coordinator to wait until the high watermark has passed the batch.
@@ -193,7 +195,7 @@ class Appender:
             )
         return None
 
-    def _too_early(
+    def _check_retry_order(
         self, replica: LocalReplica, records: memoryview | CheckedBatch, now: float
     ) -> PartitionProduceResult | None:
         """Reject a batch if its producer may have to retry an earlier batch first."""
@@ -207,11 +209,11 @@ class Appender:
         refusal = self._retried_batches.refusal(replica.key, header)
         if (
             refusal is None
-            and replica.core.is_new(now)
+            and replica.core.is_newly_elected(now)
             and header.producer_id not in log.producers
             and not log.may_have_forgotten(self._clock.wall_ms())
         ):
-            return ELSEWHERE
+            return FIRST_BATCH_MISSING
         return refusal
 
     def _on_appended(

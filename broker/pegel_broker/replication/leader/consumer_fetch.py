@@ -11,18 +11,18 @@ from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime.timeouts import retrieve
 from pegel_broker.replication.leader.quiet_partitions import QuietPartitions
 from pegel_broker.replication.leader.reading import (
+    AccumulatedBytes,
     ConsumerReader,
     FetchReader,
     FollowerReader,
-    Gathered,
     ReadContext,
     collect,
 )
 from pegel_broker.replication.partition.delayed_operations import FetchWaiter, WakeUrgency
 from pegel_broker.replication.partition.replica import (
-    COUNTED_WITHIN,
+    CATCH_UP_SECONDS,
     LocalReplica,
-    followed_up_to,
+    wait_for_followers,
 )
 from pegel_broker.replication.prompt_future import PromptFuture
 from pegel_broker.replication.purgatory import Purgatory
@@ -65,14 +65,16 @@ def fetch(
         return asyncio.ensure_future(
             _fetch_in_turns(source, purgatory, reader, respond, quiet, results, is_first)
         )
-    for replica in reader.contradicted:
-        replica.ask_again(plan.replica_id)
+    for replica in reader.regressed:
+        replica.reread_follower_fetches(plan.replica_id)
     if reader.pending:
         response = PromptFuture(loop=purgatory.loop)
         response.set_from(respond, asyncio.ensure_future(collect(results, reader.pending)))
         return response
-    if reader.held and is_first:
-        return asyncio.ensure_future(_fetch_counted(source, purgatory, plan, respond, reader.held))
+    if reader.catching_up and is_first:
+        return asyncio.ensure_future(
+            _fetch_after_catch_up(source, purgatory, plan, respond, reader.catching_up)
+        )
     if reader.urgent or reader.size >= plan.min_bytes or plan.max_wait_ms <= 0 or not plan.items:
         return respond(results)
     return DelayedFetch(source, purgatory, plan, respond, results).watch(active, quiet)
@@ -133,8 +135,10 @@ async def _fetch_in_turns(
         await Forwarded(asyncio.sleep(0))
     if reader.pending:
         return respond(await Forwarded(collect(results, reader.pending)))
-    if reader.held and is_first:
-        return await Forwarded(_fetch_counted(source, purgatory, plan, respond, reader.held))
+    if reader.catching_up and is_first:
+        return await Forwarded(
+            _fetch_after_catch_up(source, purgatory, plan, respond, reader.catching_up)
+        )
     if reader.urgent or reader.size >= plan.min_bytes:
         return respond(results)
     results.clear()
@@ -142,13 +146,15 @@ async def _fetch_in_turns(
     return await Forwarded(response) if isinstance(response, asyncio.Future) else response
 
 
-def _reader(source: ReadContext, plan: FetchPlan, gathered: Gathered | None = None) -> FetchReader:
+def _reader(
+    source: ReadContext, plan: FetchPlan, accumulated: AccumulatedBytes | None = None
+) -> FetchReader:
     if plan.replica_id >= 0:
-        return FollowerReader(source, plan, gathered)
-    return ConsumerReader(source, plan, gathered)
+        return FollowerReader(source, plan, accumulated)
+    return ConsumerReader(source, plan, accumulated)
 
 
-async def _fetch_counted(
+async def _fetch_after_catch_up(
     source: ReadContext,
     purgatory: Purgatory,
     plan: FetchPlan,
@@ -156,8 +162,10 @@ async def _fetch_counted(
     held: list[LocalReplica],
 ) -> T:
     """Wait briefly until followers have the records that the leader held back, then fetch."""
-    deadline = source.clock.monotonic() + COUNTED_WITHIN
-    await Forwarded(followed_up_to([(replica, replica.alone_until) for replica in held], deadline))
+    deadline = source.clock.monotonic() + CATCH_UP_SECONDS
+    await Forwarded(
+        wait_for_followers([(replica, replica.acked_early_offset) for replica in held], deadline)
+    )
     response = fetch(source, purgatory, plan, respond, is_first=False)
     return await Forwarded(response) if isinstance(response, asyncio.Future) else response
 
@@ -170,9 +178,9 @@ class DelayedFetch(FetchWaiter):
     """
 
     __slots__ = (
+        "_accumulated",
         "_at_once",
         "_changed",
-        "_gathered",
         "_numbers",
         "_plan",
         "_purgatory",
@@ -200,7 +208,7 @@ class DelayedFetch(FetchWaiter):
         self._respond = respond
         self._results = results
         self._changed: set[int] = set()
-        self._gathered: Gathered | None = None
+        self._accumulated: AccumulatedBytes | None = None
         self._scheduled = False
         self._at_once = False
         self._replicas: list[LocalReplica] = []
@@ -243,7 +251,7 @@ class DelayedFetch(FetchWaiter):
 
     def signal(self, item: int, wake: WakeUrgency) -> None:
         self._changed.add(item)
-        self._at_once |= wake is WakeUrgency.ANYWAY
+        self._at_once |= wake is WakeUrgency.EVEN_IF_EMPTY
         if wake and not self._scheduled and not self.done:
             # Respond after this turn of the event loop, so that one response covers everything that
             # changes in the turn.
@@ -261,37 +269,37 @@ class DelayedFetch(FetchWaiter):
         if response is None:
             return
         changed, self._changed = self._changed, set()
-        reader = self._read(changed, self._gathered)
+        reader = self._read(changed, self._accumulated)
         is_due = self._at_once or reader.urgent or reader.size >= self._plan.min_bytes
         if not is_due and not reader.pending:
             self._gather(changed)
             return
         self._leave(response)
-        if self._gathered is not None:
+        if self._accumulated is not None:
             for read in reader.pending.values():
                 read.add_done_callback(retrieve)  # the next read reports any error
-            reader = self._read(changed.union(self._gathered.ends), None)
+            reader = self._read(changed.union(self._accumulated.ends), None)
         if reader.pending:
             collected = asyncio.ensure_future(collect(self._results, reader.pending))
             response.set_from(self._respond, collected)
         else:
             response.set_from(self._respond, self._results)
 
-    def _read(self, numbers: set[int], gathered: Gathered | None) -> FetchReader:
-        reader = _reader(self._source, self._plan, gathered)
+    def _read(self, numbers: set[int], accumulated: AccumulatedBytes | None) -> FetchReader:
+        reader = _reader(self._source, self._plan, accumulated)
         for number in sorted(numbers):
             item = self._plan.items[number]
             self._results[number] = reader.read(number, item, self._source.partitions.find(item))
-        for replica in reader.contradicted:
-            replica.ask_again(self.follower, but_for=self)
+        for replica in reader.regressed:
+            replica.reread_follower_fetches(self.follower, except_for=self)
         return reader
 
     def _gather(self, numbers: Iterable[int]) -> None:
         """Count the records of these results, and free them."""
         for number in numbers:
             if self._results[number].size:
-                self._gathered = self._gathered or Gathered()
-                self._gathered.add(number, self._results[number])
+                self._accumulated = self._accumulated or AccumulatedBytes()
+                self._accumulated.add(number, self._results[number])
                 self._results[number] = _UNREAD
 
     def _leave(self, _response: PromptFuture) -> None:

@@ -335,9 +335,9 @@ class FollowerFetch(FetchWaiter):
         self._changed[item] = None
         if self._unmarked:
             self._unmarked.discard(item)
-        self._at_once |= wake is WakeUrgency.ANYWAY
+        self._at_once |= wake is WakeUrgency.EVEN_IF_EMPTY
         if (
-            wake is WakeUrgency.SOON
+            wake is WakeUrgency.BATCHED
             and self._may_wait(item)
             and self._batching.hold(self._respond_if_ready)
         ):
@@ -388,8 +388,8 @@ class FollowerFetch(FetchWaiter):
             else:
                 result = reader.read(number, known.item, replica)
             (with_records if result.size else results)[number] = result
-        for replica in reader.contradicted:
-            replica.ask_again(self.follower, but_for=self)
+        for replica in reader.regressed:
+            replica.reread_follower_fetches(self.follower, except_for=self)
         goes = at_once or reader.urgent or reader.pending or not self._session.by_number
         if not goes and reader.size >= plan.min_bytes:
             goes = has_rest or self._woken or not self._hold(reader.size, with_records)
@@ -419,7 +419,11 @@ class FollowerFetch(FetchWaiter):
         """
         self._unmarked.discard(known.number)
         item = known.item
-        before = item.fetch_offset if replica is None else replica.core.end_at(self.follower)
+        before = (
+            item.fetch_offset
+            if replica is None
+            else replica.core.follower_end_offset(self.follower)
+        )
         result = reader.read(known.number, item, replica)
         if before != item.fetch_offset or known.is_news(result):
             self._on_missed(replica, item)
@@ -461,7 +465,7 @@ class FollowerFetch(FetchWaiter):
         can join.
         """
         replica = self._replicas[number]
-        return not (replica.is_awaited or replica.core.is_outside(self.follower))
+        return not (replica.is_awaited or replica.core.is_out_of_sync(self.follower))
 
     async def _read_devices(
         self, results: dict[int, PartitionFetchResult], reader: FollowerReader
@@ -504,7 +508,7 @@ class FollowerFetch(FetchWaiter):
             or result.error is not ErrorCode.NONE
             or result.diverging is not None
             or self._session.by_number[number].item.fetch_offset < replica.log.state.log_end_offset
-            or replica.core.is_outside(self.follower)
+            or replica.core.is_out_of_sync(self.follower)
         )
 
     # -- the end of a wait

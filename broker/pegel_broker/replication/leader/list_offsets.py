@@ -67,7 +67,7 @@ def list_offset(
     # A new leader does not know yet how far the previous leader's high watermark had advanced. The
     # new leader's high watermark may therefore be below offsets that consumers have already read
     # (KIP-207).
-    settled = debugging or core.is_settled
+    settled = debugging or core.has_current_high_watermark
     if timestamp == LATEST:
         if not settled:
             return OffsetResult(ErrorCode.OFFSET_NOT_AVAILABLE)

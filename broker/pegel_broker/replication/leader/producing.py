@@ -32,7 +32,7 @@ from pegel_broker.replication.results import (
 
 # Checks of uncompressed batches below this size are not charged to the ``CheckBudget``, because
 # such a check takes only about as long as the append.
-_TIMED_BYTES = 512
+_SMALL_BATCH_BYTES = 512
 
 
 class ProduceRequests:
@@ -71,7 +71,7 @@ class ProduceRequests:
         """
         replica = self._partitions.get(topic, partition)
         if replica is None:
-            result = self._not_here(topic, partition)
+            result = self._no_replica_error(topic, partition)
             if records is None:
                 return result
             return self._retried_batches.note((topic, partition), records, result)
@@ -80,12 +80,9 @@ class ProduceRequests:
                 ErrorCode.INVALID_RECORD, message="the request holds no record batch"
             )
         replica.stats.produced[acks] += 1
-        checked: CheckedBatch | memoryview | None = records
-        size = len(records)
-        if size >= _TIMED_BYTES or (size > ATTRIBUTES_AT and records[ATTRIBUTES_AT] & CODEC_MASK):
-            checked = self._check_if_quick(replica, records)
+        checked = self._check_if_quick(replica, records)
         now = self._clock.monotonic()
-        if checked is None or replica in self._validation_queue.lines:
+        if checked is None or replica in self._validation_queue.queued:
             # If the append would be refused, refuse the batch now instead of queueing it. A
             # producer with acks=0 learns of an error only when its connection is closed, and
             # everything that it sends until then is lost.
@@ -93,7 +90,7 @@ class ProduceRequests:
                 return PartitionProduceResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
             return self._validation_queue.add(replica, records, checked, acks, timeout_ms, peer)
         if acks == ACKS_LEADER:
-            acks = self._appender.acks_instead_of_one(replica, now)
+            acks = self._appender.effective_acks_for_one(replica, now)
         appended = self._appender.append(replica, checked, acks, now)
         if isinstance(appended, PartitionProduceResult):
             return appended
@@ -110,7 +107,7 @@ class ProduceRequests:
         """Write a transaction marker; the operation completes once the marker is committed."""
         replica = self._partitions.get(topic, partition)
         if replica is None:
-            return self._not_here(topic, partition)
+            return self._no_replica_error(topic, partition)
         now = self._clock.monotonic()
         appended = self._appender.append_marker(replica, marker, transaction_version, now)
         if isinstance(appended, PartitionProduceResult):
@@ -127,7 +124,7 @@ class ProduceRequests:
             return PartitionProduceResult(error.code, message=error.message)
         replica = self._partitions.get(topic, partition)
         if replica is None:
-            return self._not_here(topic, partition)
+            return self._no_replica_error(topic, partition)
         now = self._clock.monotonic()
         appended = self._appender.append_restored(replica, records, now)
         if isinstance(appended, PartitionProduceResult):
@@ -137,7 +134,13 @@ class ProduceRequests:
     def _check_if_quick(
         self, replica: LocalReplica, records: memoryview
     ) -> CheckedBatch | memoryview | None:
-        """Run ``check_if_quick``, or return None if this turn's budget for checks is spent."""
+        """Return the batch to append, or None if a thread has to check the batch first.
+
+        The log itself checks a batch that is returned as plain ``records``.
+        """
+        is_compressed = len(records) > ATTRIBUTES_AT and records[ATTRIBUTES_AT] & CODEC_MASK != 0
+        if len(records) < _SMALL_BATCH_BYTES and not is_compressed:
+            return records
         if self._budget.is_spent:
             return None
         clock, config = self._clock, replica.log.config
@@ -158,17 +161,17 @@ class ProduceRequests:
         result = acknowledged(appended)
         if acks == ACKS_NONE:
             return result
-        everybody = acks == ACKS_ALL
-        if not everybody:
+        all_replicas = acks == ACKS_ALL
+        if not all_replicas:
             replica.log.write_at_once()
         deadline = now + max(timeout_ms, 0) / 1000
         operation = DelayedProduce(deadline, appended.last_offset + 1, result)
-        if not replica.await_offset(operation, all_replicas=everybody):
+        if not replica.await_offset(operation, all_replicas=all_replicas):
             return result
         replica.purgatory.add(operation)
         return operation
 
-    def _not_here(self, topic: str, partition: int) -> PartitionProduceResult:
+    def _no_replica_error(self, topic: str, partition: int) -> PartitionProduceResult:
         state = self._metadata.image.partition(topic, partition)
         if state is None:
             return PartitionProduceResult(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)

@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from pegel_broker.replication.leader.follower_fetch import FULL_ROUND_SECONDS
-from pegel_broker.replication.leader.reading import LONGEST_LOOK
+from pegel_broker.replication.leader.reading import EXPEDITE_SECONDS_MAX
 from pegel_broker.replication.partition.replica import (
-    LOOKS_AGAIN_SECONDS,
+    NEXT_FETCH_SECONDS,
     LocalReplica,
     QuietReader,
 )
@@ -42,7 +42,9 @@ class QuietPartitions(QuietReader):
         if terms != self._terms or now > self._trusted_until:
             self.clear()
             self._terms, self._trusted_until = terms, now + FULL_ROUND_SECONDS
-        self._awaits_until = now + min(plan.max_wait_ms / 1000, LONGEST_LOOK) + LOOKS_AGAIN_SECONDS
+        self._awaits_until = (
+            now + min(plan.max_wait_ms / 1000, EXPEDITE_SECONDS_MAX) + NEXT_FETCH_SECONDS
+        )
 
     def keep(self, item: FetchItem, replica: LocalReplica, result: PartitionFetchResult) -> bool:
         """Remember a result if only a change of the replica can outdate it; return whether so."""
@@ -62,7 +64,7 @@ class QuietPartitions(QuietReader):
     def on_change(self, replica: LocalReplica) -> None:
         item = self._items.pop(replica)
         del self.results[item]
-        replica.awaited_until = max(replica.awaited_until, self._awaits_until)
+        replica.expedited_until = max(replica.expedited_until, self._awaits_until)
         if self.on_active is not None:
             self.on_active(item, replica)
 

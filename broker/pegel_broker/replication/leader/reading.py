@@ -27,12 +27,12 @@ from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetc
 from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataImage
 
-_ALL = 2**31
+_UNLIMITED_BYTES = 2**31
 # While a consumer waits at the log end, the leader sends each record to the followers at once. A
 # consumer's fetch counts as waiting for at most this many seconds, even if it asks to wait longer.
-LONGEST_LOOK = 60.0
+EXPEDITE_SECONDS_MAX = 60.0
 # As in Kafka, only these errors name the partition's leader (KIP-951).
-_MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
+_LEADER_ERRORS = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
 # The reads from disk that are still in progress, keyed by the index of their result.
 Pending = dict[int, asyncio.Future[ReadResult]]
 Numbered = TypeVar("Numbered", list[PartitionFetchResult], dict[int, PartitionFetchResult])
@@ -55,13 +55,13 @@ class ReadContext:
     authority: Authority
 
 
-class Gathered:
-    """How many bytes a waiting fetch has found, which are fewer than its ``min_bytes``.
+class AccumulatedBytes:
+    """The bytes that a fetch has found so far, while it waits for ``min_bytes``.
 
     Only sizes are kept. The records are read again, once, for the response.
 
     Attributes:
-        ends: for the number of an item, the offset after its records and their size.
+        ends: maps an item's index to the offset after its records, and their size.
     """
 
     __slots__ = ("ends", "size")
@@ -80,37 +80,37 @@ class FetchReader:
     """Reads the items of a fetch plan in order, without exceeding the plan's ``max_bytes``."""
 
     __slots__ = (
-        "_gathered",
+        "_accumulated",
+        "_context",
         "_in_memory",
-        "_source",
-        "contradicted",
-        "held",
+        "catching_up",
         "now",
         "pending",
         "plan",
+        "regressed",
         "size",
         "urgent",
     )
 
     def __init__(
-        self, source: ReadContext, plan: FetchPlan, gathered: Gathered | None = None
+        self, context: ReadContext, plan: FetchPlan, accumulated: AccumulatedBytes | None = None
     ) -> None:
-        """With ``gathered``, the reader skips those records, but counts their size."""
-        self._gathered = gathered
-        self._source = source
-        self.now = source.clock.monotonic()  # as of this turn of the event loop
+        """With ``accumulated``, the reader skips those records, but counts their size."""
+        self._accumulated = accumulated
+        self._context = context
+        self.now = context.clock.monotonic()  # as of this turn of the event loop
         self.plan = plan
-        self.size = 0 if gathered is None else gathered.size
+        self.size = 0 if accumulated is None else accumulated.size
         self._in_memory = 0  # bytes of records that the response holds in memory
         # An error or a divergence sets this flag, so that the response is sent without waiting.
         self.urgent = False
         # The replicas for which a consumer's fetch should wait briefly. On these replicas the
         # consumer has reached the high watermark, but the leader has newer, acknowledged records
         # that it had not yet sent to the followers.
-        self.held: list[LocalReplica] = []
+        self.catching_up: list[LocalReplica] = []
         # The replicas on which the follower is now fetching from a lower offset than it has
         # previously acknowledged.
-        self.contradicted: list[LocalReplica] = []
+        self.regressed: list[LocalReplica] = []
         self.pending: Pending = {}
 
     def read(
@@ -125,8 +125,8 @@ class FetchReader:
         """Return the error that prevents reading here, and the partition's leader (KIP-951)."""
         self.urgent = True
         if replica is None:
-            return _not_found(self._source.metadata.image, item)
-        if error not in _MOVED:
+            return _not_found(self._context.metadata.image, item)
+        if error not in _LEADER_ERRORS:
             return PartitionFetchResult(error)
         leader_id, leader_epoch = replica.leader_hint
         return PartitionFetchResult(error, leader_id=leader_id, leader_epoch=leader_epoch)
@@ -160,14 +160,18 @@ class FetchReader:
     ) -> None:
         """Add the records below offset ``limit`` to ``result``, or an error if the read fails."""
         offset, max_bytes = item.fetch_offset, item.max_bytes
-        if self._gathered is not None and number in self._gathered.ends:
-            offset, size = self._gathered.ends[number]
+        if self._accumulated is not None and number in self._accumulated.ends:
+            offset, size = self._accumulated.ends[number]
             max_bytes -= size
         room = min(max_bytes, self.plan.max_bytes - self.size)
         if room <= 0 and self.size:
             result.next_offset = offset
             return
-        memory = _ALL if all_in_memory else self._source.sending.answer_bytes() - self._in_memory
+        memory = (
+            _UNLIMITED_BYTES
+            if all_in_memory
+            else self._context.sending.answer_bytes() - self._in_memory
+        )
         try:
             read = log.read(
                 offset,
@@ -219,7 +223,7 @@ class ConsumerReader(FetchReader):
         committed = core.high_watermark
         stable = log.last_stable_offset(committed)
         limit = stable if plan.read_committed else committed
-        standing = self._source.authority.standing(replica, self.now)
+        standing = self._context.authority.standing(replica, self.now)
         if item.fetch_offset >= limit and standing.at_end is REFUSE:
             # Committed records stay valid, but "nothing new" would keep the consumer here while
             # another broker leads. This broker cannot name that leader.
@@ -240,24 +244,26 @@ class ConsumerReader(FetchReader):
             or item.last_fetched_epoch > core.state.epoch
         )
         if leads and is_ahead and standing.beyond is REFUSE:
+            # The consumer may have read from a newer leader. "Out of range" would reset its offset.
             self.urgent = True
             return PartitionFetchResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-        held = replica.expedite_followers(self.now, min(plan.max_wait_ms / 1000, LONGEST_LOOK))
+        wait_seconds = min(plan.max_wait_ms / 1000, EXPEDITE_SECONDS_MAX)
+        were_held_back = replica.expedite_followers(self.now, wait_seconds)
         if self._diverges(item, log.state, result):
             return result
         if plan.rack and leads:
             result.preferred_read_replica = _preferred_replica(
-                self._source.metadata, replica, plan.rack, item.fetch_offset
+                self._context.metadata, replica, plan.rack, item.fetch_offset
             )
             if result.preferred_read_replica >= 0:
-                replica.send_readers_elsewhere()
+                replica.on_consumer_redirected()
                 self.urgent = True
                 return result
         if item.fetch_offset == limit == log.state.log_end_offset:
             return result
         self._add_records(number, item, log, result, limit=limit)
-        if held and result.next_offset >= limit:
-            self.held.append(replica)
+        if were_held_back and result.next_offset >= limit:
+            self.catching_up.append(replica)
         return result
 
 
@@ -304,20 +310,20 @@ class FollowerReader(FetchReader):
             if result.error:
                 return result
         if item.fetch_offset < core.state.followers[follower].log_end_offset:
-            self.contradicted.append(replica)
+            self.regressed.append(replica)
         self._acknowledge(item, replica, in_sync=in_sync)
         if core.high_watermark > committed:
             result.high_watermark = result.last_stable_offset = core.high_watermark
             # Respond at once if there may be consumers that read from a follower. Those consumers
             # are waiting for the new high watermark.
-            self.urgent |= replica.is_read_elsewhere()
+            self.urgent |= replica.has_follower_reads()
         return result
 
     def _add_throttled(
         self, number: int, item: FetchItem, log: PartitionLog, result: PartitionFetchResult
     ) -> None:
         """Add records as far as this leader's quota allows (KIP-73)."""
-        quota, now, before = self._source.limit, self.now, self.size
+        quota, now, before = self._context.limit, self.now, self.size
         if not quota.limited or quota.wait(now) <= 0:
             self._add_records(number, item, log, result, limit=log.log_end_offset)
             if quota.limited:
@@ -325,22 +331,23 @@ class FollowerReader(FetchReader):
 
     def _acknowledge(self, item: FetchItem, replica: LocalReplica, *, in_sync: bool) -> None:
         """Record that the follower has all records from its log start to its fetch offset."""
-        source, plan, core = self._source, self.plan, replica.core
-        if core.on_fetch(
+        context, plan, core = self._context, self.plan, replica.core
+        error = core.on_fetch(
             self.now,
             plan.replica_id,
             plan.replica_epoch,
             item.fetch_offset,
             item.log_start_offset,
             replica.log.state.log_end_offset,
-        ):
+        )
+        if error:
             return
         if item.fetch_offset > core.high_watermark:
             replica.advance()
         if not in_sync:
-            source.isr.consider(replica)
+            context.isr.consider(replica)
         if replica.delayed_delete_records:
-            source.record_deletion.on_progress(replica)
+            context.record_deletion.on_progress(replica)
 
 
 def _not_found(image: MetadataImage, item: FetchItem) -> PartitionFetchResult:

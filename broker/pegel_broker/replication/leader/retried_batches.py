@@ -39,7 +39,7 @@ REMEMBERED_MAX = 10_000
 
 Place = tuple[str, int]  # topic and partition
 
-ELSEWHERE = PartitionProduceResult(
+FIRST_BATCH_MISSING = PartitionProduceResult(
     ErrorCode.NOT_LEADER_OR_FOLLOWER,
     message="the first batch of this producer is missing: the previous leader may still have it",
 )

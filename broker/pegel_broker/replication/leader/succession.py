@@ -7,7 +7,7 @@ from uuid import UUID
 
 from pegel.runtime import Clock
 from pegel_broker.replication.partition.partition import Leader
-from pegel_broker.replication.partition.replica import LocalReplica, followed_up_to
+from pegel_broker.replication.partition.replica import LocalReplica, wait_for_followers
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_controller.rpc.messages import Shortfall
 
@@ -42,7 +42,7 @@ class Succession:
 
     async def _catch_up(self, replicas: Iterable[LocalReplica], timeout: float) -> None:
         ends = [(replica, replica.log.log_end_offset) for replica in replicas]
-        await followed_up_to(ends, self._clock.monotonic() + timeout)
+        await wait_for_followers(ends, self._clock.monotonic() + timeout)
 
     def may_any_succeed(self, replica: LocalReplica) -> bool:
         """Whether there are in-sync followers, and each has all acknowledged records."""
@@ -65,7 +65,7 @@ def _missing_records(replica: LocalReplica) -> dict[int, int]:
     if not isinstance(state, Leader):
         return {}
     # An earlier leader may have acknowledged any of the records from before this epoch.
-    acknowledged = max(replica.alone_until, state.epoch_start_offset)
+    acknowledged = max(replica.acked_early_offset, state.epoch_start_offset)
     acknowledged = min(acknowledged, replica.log.log_end_offset)
     ends = {f: max(progress.log_end_offset, committed) for f, progress in state.followers.items()}
     return {follower: acknowledged - end for follower, end in ends.items() if end < acknowledged}

@@ -77,7 +77,7 @@ class ValidationQueue:
     """Checks batches on a thread, and appends them in order.
 
     Attributes:
-        lines: the queued batches, keyed by replica. This is empty unless an expensive batch is
+        queued: the queued batches, keyed by replica. This is empty unless an expensive batch is
             being checked.
     """
 
@@ -92,7 +92,7 @@ class ValidationQueue:
         self._purgatory = purgatory
         self._appender = appender
         self._retried_batches = retried_batches
-        self.lines: dict[LocalReplica, deque[_Waiting]] = {}
+        self.queued: dict[LocalReplica, deque[_Waiting]] = {}
         # For each sender, the partitions whose queue starts with an unchecked batch from that
         # sender. Up to ``BATCHES_PER_TURN`` of each sender's batches, counted from the front, have
         # already been submitted to the worker thread.
@@ -131,10 +131,10 @@ class ValidationQueue:
         if acks != ACKS_NONE:
             self._purgatory.add(operation)
         sender = read_header(records).producer_id if not peer and _is_idempotent(records) else peer
-        line = self.lines.setdefault(replica, deque())
-        line.append(_Waiting(records, checked, acks, operation, sender, peer))
+        queue = self.queued.setdefault(replica, deque())
+        queue.append(_Waiting(records, checked, acks, operation, sender, peer))
         self._batches_by_peer[peer] += 1
-        if len(line) == 1:
+        if len(queue) == 1:
             self._append_checked(replica)
         return operation
 
@@ -161,9 +161,9 @@ class ValidationQueue:
 
     def _append_checked(self, replica: LocalReplica) -> None:
         """Append the partition's queued batches, and stop at one that is not checked yet."""
-        line = self.lines[replica]
-        while line:
-            waiting = line[0]
+        queue = self.queued[replica]
+        while queue:
+            waiting = queue[0]
             if waiting.checked is None:
                 unchecked = self._unchecked.setdefault(waiting.sender, deque())
                 unchecked.append(replica)
@@ -171,11 +171,11 @@ class ValidationQueue:
                     self._check(replica)
                 return
             self._append(replica, waiting.checked)
-        del self.lines[replica]
+        del self.queued[replica]
 
     def _check(self, replica: LocalReplica) -> None:
         """Submit the partition's first batch to the worker thread."""
-        records, config = self.lines[replica][0].records, replica.log.config
+        records, config = self.queued[replica][0].records, replica.log.config
         now_ms, check = self._world.clock.wall_ms(), self._appender.check_for(config)
         is_plain = check is None and not needs_codec(records, config)
         self._thread(_PLAIN_THREAD if is_plain else _CODEC_THREAD).run(
@@ -185,7 +185,7 @@ class ValidationQueue:
 
     def _pass_turn(self, replica: LocalReplica) -> None:
         """Note that the partition's first batch is checked, and submit the sender's next batch."""
-        sender = self.lines[replica][0].sender
+        sender = self.queued[replica][0].sender
         unchecked = self._unchecked[sender]
         unchecked.remove(replica)
         if len(unchecked) >= BATCHES_PER_TURN:
@@ -212,7 +212,7 @@ class ValidationQueue:
                 resume()
 
     def _leave(self, replica: LocalReplica) -> _Waiting:
-        waiting = self.lines[replica].popleft()
+        waiting = self.queued[replica].popleft()
         self._bytes -= len(waiting.records)
         self._batches_by_peer[waiting.peer] -= 1
         if not self._batches_by_peer[waiting.peer]:
@@ -231,7 +231,7 @@ class ValidationQueue:
         appended: AppendResult | PartitionProduceResult
         now = self._world.clock.monotonic()
         if acks == ACKS_LEADER:
-            acks = self._appender.acks_instead_of_one(replica, now)
+            acks = self._appender.effective_acks_for_one(replica, now)
         try:
             appended = self._appender.append(replica, records, acks, now)
         except Exception as error:

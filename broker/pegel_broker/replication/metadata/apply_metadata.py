@@ -150,7 +150,7 @@ class MetadataApplier:
         while pending_replicas and room > 0:
             key = pending_replicas.take()
             was_here = self._partitions.get_by_id(*key) is not None
-            self._update_replica(key, one_of_many=True)
+            self._update_replica(key, in_bulk=True)
             if was_here and self._partitions.get_by_id(*key) is not None:
                 room -= 1
                 self._changed += 1
@@ -166,7 +166,7 @@ class MetadataApplier:
         self._find_strays()
         pending_replicas.all_here()
 
-    def _update_replica(self, key: _Key, *, one_of_many: bool = False) -> None:
+    def _update_replica(self, key: _Key, *, in_bulk: bool = False) -> None:
         """Create the replica, remove it or set its role, according to the current metadata."""
         topic_id, number = key
         topic = self._metadata.image.topics_by_id.get(topic_id)
@@ -190,7 +190,7 @@ class MetadataApplier:
             except LogError as error:
                 self._on_open_failed(topic.name, number, error)
                 return
-        self._roles.apply(replica, state, one_of_many=one_of_many)
+        self._roles.apply(replica, state, in_bulk=in_bulk)
 
     def _host(self, topic: str, topic_id: UUID, number: int, state: PartitionState) -> LocalReplica:
         """Create a replica, and queue the disk operation that opens or creates its log.

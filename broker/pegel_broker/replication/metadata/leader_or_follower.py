@@ -25,11 +25,11 @@ class ReplicaRoles:
         self._isr = isr
 
     def apply(
-        self, replica: LocalReplica, metadata: PartitionState, *, one_of_many: bool = False
+        self, replica: LocalReplica, metadata: PartitionState, *, in_bulk: bool = False
     ) -> None:
         """Apply the committed state of the partition.
 
-        If many replicas are changing together (``one_of_many``), a role change is logged only at
+        If many replicas are changing together (``in_bulk``), a role change is logged only at
         DEBUG level. Logging a line for each of thousands of replicas would take longer than the
         changes themselves.
         """
@@ -38,7 +38,7 @@ class ReplicaRoles:
         replica.set_membership(core.node_id, metadata)
         now = self._clock.monotonic()
         if core.update(now, metadata, log.log_end_offset, log.high_watermark):
-            self._change(replica, before, one_of_many)
+            self._on_role_changed(replica, before, in_bulk)
         elif throttled != replica.throttled:
             self._fetchers.change_throttling(replica)
         if was_in_sync and not replica.in_sync:
@@ -47,7 +47,7 @@ class ReplicaRoles:
         if isinstance(core.state, Leader):
             self._isr.consider(replica)
 
-    def _change(self, replica: LocalReplica, before: State, one_of_many: bool) -> None:
+    def _on_role_changed(self, replica: LocalReplica, before: State, in_bulk: bool) -> None:
         state = replica.core.state
         self._fetchers.forget(replica)
         if isinstance(before, Leader) and isinstance(state, Leader):
@@ -66,12 +66,12 @@ class ReplicaRoles:
         elif replica.may_fetch:
             self._fetchers.follow(replica)
         # Only the old and the new leader log the change at INFO, not every follower.
-        news = isinstance(before, Leader) or isinstance(state, Leader)
-        level = logging.INFO if news and not one_of_many else logging.DEBUG
+        involves_leader = isinstance(before, Leader) or isinstance(state, Leader)
+        level = logging.INFO if involves_leader and not in_bulk else logging.DEBUG
         if _log.isEnabledFor(level):
-            _log.log(level, self._described(replica))
+            _log.log(level, self._role_event(replica))
 
-    def _described(self, replica: LocalReplica) -> Event:
+    def _role_event(self, replica: LocalReplica) -> Event:
         state, at_ms = replica.core.state, self._clock.wall_ms()
         if isinstance(state, Leader):
             return Event(

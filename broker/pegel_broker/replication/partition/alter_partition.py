@@ -200,7 +200,7 @@ class AlterPartitionManager:
     def _check_lag(self) -> None:
         lagging, self._lagging = self._lagging, {}
         for replica in lagging:
-            if replica.core.behind(replica.log.log_end_offset):
+            if replica.core.followers_behind(replica.log.log_end_offset):
                 self.consider(replica)
                 self.watch_lag(replica)
 
@@ -272,7 +272,7 @@ class AlterPartitionManager:
             now,
             end,
             self._lag_time_max,
-            without_gone=in_use,
+            remove_ineligible=in_use,
             links=self._links,
             min_insync_replicas=replica.min_insync_replicas,
             is_awaited=replica.is_last_write_awaited,
@@ -280,7 +280,7 @@ class AlterPartitionManager:
         if wanted is None:
             return None
         self._links.on_removed(set(state.isr) - set(wanted))
-        detail = core.lag_of(now, end, wanted, self._links)
+        detail = core.describe_lag(now, end, wanted, self._links)
         members = tuple(IsrMember(broker, epoch) for broker, epoch in core.propose(wanted))
         return replica, AlterPartitionItem(
             replica.topic_id,

@@ -16,11 +16,11 @@ from pegel_broker.replication.results import DeleteRecordsResult, PartitionProdu
 class WakeUrgency(IntEnum):
     """How urgently a waiting fetch should respond to a change in one of its partitions."""
 
-    NO = 0  # The change can wait for the next response.
+    NEXT_RESPONSE = 0  # The change can wait for the next response.
     # The new records are small and may be delayed, unless a client is waiting for them.
-    SOON = 1
+    BATCHED = 1
     NOW = 2  # There may be enough data to respond.
-    ANYWAY = 3  # The fetch has to respond even without records.
+    EVEN_IF_EMPTY = 3  # The fetch has to respond even without records.
 
 
 class DelayedProduce(DelayedOperation):

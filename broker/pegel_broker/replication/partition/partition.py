@@ -1,5 +1,9 @@
 """The pure state machine of one replica: leader, follower, or neither.
 
+A leader records each follower's progress (``on_fetch``), moves the high watermark (``advance``) and
+decides which followers are in sync (``wanted_isr``). Only committed metadata gives a replica a
+role (``update``).
+
 Callers pass in the time, and results are returned. ``LocalReplica`` owns the log and wakes whoever
 waits for the high watermark; ``AlterPartitionManager`` sends the ISR changes that ``wanted_isr``
 asks for.
@@ -16,13 +20,13 @@ from pegel_broker.replication.partition.follower_links import FollowerLinks, Tro
 from pegel_broker.replication.partition.isr import UNKNOWN_END, UNKNOWN_EPOCH, ReplicaProgress
 from pegel_controller.metadata.image import PartitionState
 
-_ALL_HEARD = FollowerLinks(float("inf"), 0.0)
+_HEALTHY_LINKS = FollowerLinks(float("inf"), 0.0)
 # For this many seconds after an election, clients may still be waiting for the previous leader's
 # response. The value is the request timeout of Java clients; librdkafka may wait twice as long.
-NEW_SECONDS = 30.0
+NEW_LEADER_SECONDS = 30.0
 # A slow follower is removed from the ISR only if at least this many replicas remain in it. This
 # applies even if min.insync.replicas is lower.
-COPIES_MIN = 2
+ISR_MIN_WITHOUT_SLOW = 2
 
 
 @dataclass(slots=True)
@@ -35,7 +39,7 @@ class Leader:
 
     epoch: int
     partition_epoch: int
-    epoch_start_offset: int
+    epoch_start_offset: int  # the log end offset at the time of the election
     replicas: tuple[int, ...]
     isr: tuple[int, ...]
     followers: dict[int, ReplicaProgress] = field(default_factory=dict)
@@ -55,7 +59,7 @@ class Leader:
     # request had been waiting for.
     left_isr_at: dict[int, float] = field(default_factory=dict)
     # Until this time, clients may still be waiting for a response from the previous leader.
-    new_until: float = float("-inf")
+    newly_elected_until: float = float("-inf")
 
     @property
     def maximal_isr(self) -> tuple[int, ...]:
@@ -117,52 +121,60 @@ class Partition:
         state, epoch = self.state, metadata.leader_epoch
         if epoch < state.epoch:
             return False  # the controller has already sent a newer state
-        if metadata.leader == self.node_id:
-            if isinstance(state, Leader) and state.epoch == epoch:
-                reported = metadata.partition_epoch
-                state.reported_partition_epoch = max(state.reported_partition_epoch, reported)
-                if reported > state.partition_epoch:
-                    self._commit_isr(now, state, metadata.isr, reported)
-                state.replicas = metadata.replicas
-                state.replication_factor = metadata.replication_factor
-                self._track_followers(now, state)
-                return False
-            self.high_watermark = max(self.high_watermark, high_watermark)
-            leader = Leader(
-                epoch,
-                metadata.partition_epoch,
-                log_end_offset,
-                metadata.replicas,
-                metadata.isr,
-                replication_factor=metadata.replication_factor,
-                reported_partition_epoch=metadata.partition_epoch,
-            )
-            # If this replica was the leader before, requests from the old epoch are still waiting,
-            # so carry over the state that concerns them.
-            if isinstance(state, Leader):
-                leader.left_isr_at = state.left_isr_at
-                leader.left_isr_at.update((r, now) for r in state.isr if r not in metadata.isr)
-                leader.new_until = state.new_until
-                # A follower's lag goes on, or repeated hand-overs would keep it in the ISR.
-                leader.followers = {
-                    r: ReplicaProgress(caught_up_at=state.followers[r].caught_up_at)
-                    for r in self.behind(log_end_offset)
-                    if epoch == state.epoch + 1
-                }
-            elif epoch > 0 and len(metadata.replicas) > 1 and not metadata.leader_recovery_state:
-                leader.new_until = now + NEW_SECONDS
-            self._track_followers(now, leader)
-            self.state = leader
-            return True
+        leads = metadata.leader == self.node_id
+        if leads and isinstance(state, Leader) and state.epoch == epoch:
+            self._update_leader(now, state, metadata)
+            return False
         self.high_watermark = max(self.high_watermark, high_watermark)
+        if leads:
+            self.state = self._new_leader(now, metadata, log_end_offset)
+            return True
         if metadata.leader >= 0 and self.node_id in metadata.replicas:
             if isinstance(state, Follower) and state.epoch == epoch:
                 return False
             self.state = Follower(metadata.leader, epoch)
             return True
-        changed = not isinstance(state, Idle) or state.epoch != epoch
         self.state = Idle(epoch)
-        return changed
+        return not isinstance(state, Idle) or state.epoch != epoch
+
+    def _update_leader(self, now: float, leader: Leader, metadata: PartitionState) -> None:
+        """Apply a change of the ISR or of the replicas within one leader epoch."""
+        reported = metadata.partition_epoch
+        leader.reported_partition_epoch = max(leader.reported_partition_epoch, reported)
+        if reported > leader.partition_epoch:
+            self._commit_isr(now, leader, metadata.isr, reported)
+        leader.replicas = metadata.replicas
+        leader.replication_factor = metadata.replication_factor
+        self._track_followers(now, leader)
+
+    def _new_leader(self, now: float, metadata: PartitionState, log_end_offset: int) -> Leader:
+        """Return the state with which this replica begins a leader epoch."""
+        leader = Leader(
+            epoch=metadata.leader_epoch,
+            partition_epoch=metadata.partition_epoch,
+            epoch_start_offset=log_end_offset,
+            replicas=metadata.replicas,
+            isr=metadata.isr,
+            replication_factor=metadata.replication_factor,
+            reported_partition_epoch=metadata.partition_epoch,
+        )
+        previous = self.state
+        if isinstance(previous, Leader):
+            # Requests from the old epoch are still waiting, so keep the state that concerns them.
+            leader.left_isr_at = previous.left_isr_at
+            leader.left_isr_at.update((r, now) for r in previous.isr if r not in metadata.isr)
+            leader.newly_elected_until = previous.newly_elected_until
+            if leader.epoch == previous.epoch + 1:
+                # Keep counting each follower's lag. Otherwise, repeated elections of this replica
+                # would keep a lagging follower in the ISR.
+                leader.followers = {
+                    r: ReplicaProgress(caught_up_at=previous.followers[r].caught_up_at)
+                    for r in self.followers_behind(log_end_offset)
+                }
+        elif leader.epoch > 0 and len(metadata.replicas) > 1 and not metadata.leader_recovery_state:
+            leader.newly_elected_until = now + NEW_LEADER_SECONDS
+        self._track_followers(now, leader)
+        return leader
 
     def on_dropped(self) -> None:
         """Give up any role, because this broker no longer has the replica.
@@ -199,7 +211,7 @@ class Partition:
         too. This is meant for reads that a follower may serve (KIP-392).
         """
         state = self.state
-        if 0 <= current_leader_epoch != state.epoch:
+        if current_leader_epoch >= 0 and current_leader_epoch != state.epoch:
             if current_leader_epoch < state.epoch:
                 return ErrorCode.FENCED_LEADER_EPOCH
             return ErrorCode.UNKNOWN_LEADER_EPOCH
@@ -207,9 +219,9 @@ class Partition:
             return ErrorCode.NONE
         return ErrorCode.NOT_LEADER_OR_FOLLOWER
 
-    def is_new(self, now: float) -> bool:
+    def is_newly_elected(self, now: float) -> bool:
         """Whether clients may still be waiting for the previous leader."""
-        return isinstance(self.state, Leader) and now < self.state.new_until
+        return isinstance(self.state, Leader) and now < self.state.newly_elected_until
 
     def has_enough_in_sync(self, min_insync_replicas: int) -> bool:
         """Whether this replica leads, with enough replicas in sync for acks=all.
@@ -248,7 +260,7 @@ class Partition:
         progress.on_fetch(now, offset, log_start_offset, broker_epoch, leader_end)
         return ErrorCode.NONE
 
-    def end_at(self, replica: int) -> int:
+    def follower_end_offset(self, replica: int) -> int:
         """The log end offset that a follower last reported; -1 if it has not reported any."""
         state = self.state
         progress = state.followers.get(replica) if isinstance(state, Leader) else None
@@ -291,6 +303,20 @@ class Partition:
                 reached = min(reached, state.followers[replica].log_end_offset)
         return self._advance_to(reached)
 
+    def _advance_to(self, high_watermark: int) -> bool:
+        if high_watermark <= self.high_watermark:
+            return False
+        self.high_watermark = high_watermark
+        return True
+
+    @property
+    def has_current_high_watermark(self) -> bool:
+        """Whether the high watermark has reached every offset that earlier leaders exposed."""
+        state = self.state
+        return isinstance(state, Leader) and self.high_watermark >= state.epoch_start_offset
+
+    # -- as a follower
+
     def on_leader_high_watermark(self, high_watermark: int, log_end_offset: int) -> bool:
         """As a follower, adopt the leader's high watermark, but not beyond this log's end.
 
@@ -300,27 +326,16 @@ class Partition:
             min(high_watermark, log_end_offset)
         )
 
-    def _advance_to(self, high_watermark: int) -> bool:
-        if high_watermark <= self.high_watermark:
-            return False
-        self.high_watermark = high_watermark
-        return True
-
     def on_truncated(self, log_end_offset: int, *, restarted: bool) -> None:
         """Note that the log was truncated to match a leader's log.
 
         This replica may have become the leader itself while the truncation was running.
+        ``restarted`` means that the log was emptied, and now begins at ``log_end_offset``.
         """
         end = log_end_offset
         self.high_watermark = end if restarted else min(self.high_watermark, end)
         if isinstance(self.state, Leader):
             self.state.epoch_start_offset = min(self.state.epoch_start_offset, end)
-
-    @property
-    def is_settled(self) -> bool:
-        """Whether the high watermark has reached every offset that earlier leaders exposed."""
-        state = self.state
-        return isinstance(state, Leader) and self.high_watermark >= state.epoch_start_offset
 
     # -- the ISR
 
@@ -330,8 +345,8 @@ class Partition:
         leader_end: int,
         lag_max: float,
         *,
-        without_gone: bool = False,
-        links: FollowerLinks = _ALL_HEARD,
+        remove_ineligible: bool = False,
+        links: FollowerLinks = _HEALTHY_LINKS,
         min_insync_replicas: int = 1,
         is_awaited: bool = False,
     ) -> tuple[int, ...] | None:
@@ -339,7 +354,7 @@ class Partition:
 
         The result never includes replicas on ineligible brokers, because the controller would
         reject such an ISR. A change that does nothing but remove those replicas is requested only
-        if ``without_gone`` is true. The controller removes them anyway, though perhaps later.
+        if ``remove_ineligible`` is true. The controller removes them anyway, though perhaps later.
 
         A follower with a ``Trouble`` is left out if at least ``min_insync_replicas`` replicas
         remain in sync. ``is_awaited`` says whether a producer waits for the newest record.
@@ -353,8 +368,9 @@ class Partition:
             return None
         if state.reported_partition_epoch < state.partition_epoch:
             return None
+        # A pause of this process is no fault of the followers.
         lag_max += links.pauses.recent(now, lag_max)
-        wanted, gone = {self.node_id}, set()
+        wanted, ineligible = {self.node_id}, set()
         for replica, progress in state.followers.items():
             if progress.lags(now, leader_end, lag_max):
                 continue
@@ -364,42 +380,46 @@ class Partition:
             elif self._may_be_in_sync(replica, UNKNOWN_EPOCH):
                 wanted.add(replica)
             else:
-                gone.add(replica)
+                ineligible.add(replica)
         enough = min(min_insync_replicas, state.replication_factor)
-        unwanted = self._unwanted(state, now, leader_end, links, is_awaited)
-        for (trouble, _), followers in sorted(unwanted.items()):
-            needed = max(enough, COPIES_MIN) if trouble is Trouble.SLOW else enough
+        troubled = self._troubled_followers(state, now, leader_end, links, is_awaited)
+        for (trouble, _), followers in sorted(troubled.items()):
+            needed = max(enough, ISR_MIN_WITHOUT_SLOW) if trouble is Trouble.SLOW else enough
             if len(wanted - followers) >= needed:
                 wanted -= followers
-        if (wanted if without_gone else wanted | gone) == set(state.isr):
+        if (wanted if remove_ineligible else wanted | ineligible) == set(state.isr):
             return None
         return tuple(replica for replica in state.replicas if replica in wanted)
 
     @staticmethod
-    def _unwanted(
+    def _troubled_followers(
         state: Leader, now: float, leader_end: int, links: FollowerLinks, is_awaited: bool
     ) -> dict[tuple[Trouble, bool], set[int]]:
         """Group the followers to leave out by their trouble, and by whether they are in the ISR."""
-        unwanted: dict[tuple[Trouble, bool], set[int]] = {}
+        troubled: dict[tuple[Trouble, bool], set[int]] = {}
         for replica, progress in state.followers.items():
-            is_inside, is_behind = replica in state.isr, progress.log_end_offset < leader_end
+            in_isr, is_behind = replica in state.isr, progress.log_end_offset < leader_end
             match trouble := links.trouble(replica, now):
                 case None:
                     continue
                 case Trouble.ON_PROBATION:
-                    is_out = not is_inside
+                    is_excluded = not in_isr
                 case Trouble.SILENT:
-                    is_out = not is_inside or progress.lags(now, leader_end, links.silence_max)
+                    is_excluded = not in_isr or progress.lags(now, leader_end, links.silence_max)
                 case Trouble.FULL:
-                    is_out = is_behind
+                    is_excluded = is_behind
                 case Trouble.SLOW:
-                    is_out = not is_inside or (is_awaited and is_behind)
-            if is_out:
-                unwanted.setdefault((trouble, is_inside), set()).add(replica)
-        return unwanted
+                    is_excluded = not in_isr or (is_awaited and is_behind)
+            if is_excluded:
+                troubled.setdefault((trouble, in_isr), set()).add(replica)
+        return troubled
 
-    def lag_of(
-        self, now: float, leader_end: int, isr: tuple[int, ...], links: FollowerLinks = _ALL_HEARD
+    def describe_lag(
+        self,
+        now: float,
+        leader_end: int,
+        isr: tuple[int, ...],
+        links: FollowerLinks = _HEALTHY_LINKS,
     ) -> str:
         """Describe the lag of the replicas that ``isr`` leaves out.
 
@@ -426,17 +446,21 @@ class Partition:
             self.high_watermark, state.epoch_start_offset
         ) and self._may_be_in_sync(replica, progress.broker_epoch)
 
-    def is_outside(self, replica: int) -> bool:
+    def is_out_of_sync(self, replica: int) -> bool:
         """Whether this follower is outside the ISR, in which case a fetch may let it join."""
         state = self.state
         return isinstance(state, Leader) and replica not in state.isr
 
-    def behind(self, leader_end: int) -> set[int]:
+    def followers_behind(self, leader_end: int) -> set[int]:
         """Return the in-sync followers that lack some records."""
         state = self.state
         if not isinstance(state, Leader):
             return set()
-        return {r for r in state.isr if r in state.followers and self.end_at(r) < leader_end}
+        return {
+            r
+            for r in state.isr
+            if r in state.followers and self.follower_end_offset(r) < leader_end
+        }
 
     def propose(self, isr: tuple[int, ...]) -> list[tuple[int, int]]:
         """Record that ``isr`` is being requested.

@@ -37,12 +37,12 @@ _log = logging.getLogger("pegel.broker")
 # Seconds for which a consumer may read from a follower before it asks the leader again. The value
 # matches metadata.max.age.ms, because Kafka's clients return to the leader when their metadata is
 # this old.
-READ_ELSEWHERE_TIME = 300.0
+FOLLOWER_READ_SECONDS = 300.0
 # A consumer that got a response is expected to fetch again within this many seconds.
-LOOKS_AGAIN_SECONDS = 0.2
+NEXT_FETCH_SECONDS = 0.2
 # A consumer's fetch, a ListOffsets request or a DeleteRecords request waits at most this many
 # seconds for the followers to replicate records that were already acknowledged.
-COUNTED_WITHIN = 0.1
+CATCH_UP_SECONDS = 0.1
 # A partition counts as in use for this long after a write. Such a partition will probably be
 # written to again soon, so its producers would notice a slow role change.
 IN_USE_MS = 5_000
@@ -61,15 +61,16 @@ class LocalReplica:
     """Everything this broker keeps for one replica. Used only on the event loop."""
 
     __slots__ = (
+        "acked_early_offset",
         "acks_all",
         "acks_leader",
         "adding",
-        "alone_until",
-        "awaited_until",
         "caught_up",
         "core",
         "delayed_delete_records",
         "delayed_list_offsets",
+        "expedited_until",
+        "follower_reads_until",
         "in_sync",
         "is_withdrawn",
         "log",
@@ -79,7 +80,6 @@ class LocalReplica:
         "on_marker",
         "purgatory",
         "quiet_readers",
-        "read_elsewhere_until",
         "stats",
         "throttled_as_follower",
         "throttled_as_leader",
@@ -132,16 +132,16 @@ class LocalReplica:
         # Until this time, consumers may be reading from a follower, so each new high watermark is
         # sent to followers at once. Afterwards a new high watermark is sent only with the next
         # response, which saves a fetch for each batch.
-        self.read_elsewhere_until = float("-inf")
+        self.follower_reads_until = float("-inf")
         # The offset after the latest batch that was written with acks=0 or 1. Such batches are
         # acknowledged before followers have them.
-        self.alone_until = 0
+        self.acked_early_offset = 0
         # The operations, such as ListOffsets requests, that are waiting for the high watermark to
         # advance.
         self.delayed_list_offsets: list[DelayedListOffsets] = []
         # Until this time, a consumer needs an up-to-date high watermark, so the leader sends all
         # records to the followers without delay.
-        self.awaited_until = float("-inf")
+        self.expedited_until = float("-inf")
 
     @property
     def key(self) -> tuple[str, int]:
@@ -199,15 +199,15 @@ class LocalReplica:
         assert isinstance(state, Idle)
         return -1, state.epoch
 
-    def is_read_elsewhere(self) -> bool:
+    def has_follower_reads(self) -> bool:
         """Whether consumers read from a follower of this partition (KIP-392)."""
-        return self.purgatory.now() < self.read_elsewhere_until
+        return self.purgatory.now() < self.follower_reads_until
 
-    def send_readers_elsewhere(self) -> None:
+    def on_consumer_redirected(self) -> None:
         """Note that a consumer was redirected to a follower."""
         now = self.purgatory.now()
-        self.read_elsewhere_until = now + READ_ELSEWHERE_TIME
-        self.expedite_followers(now, READ_ELSEWHERE_TIME)
+        self.follower_reads_until = now + FOLLOWER_READ_SECONDS
+        self.expedite_followers(now, FOLLOWER_READ_SECONDS)
 
     def await_offset(self, operation: DelayedProduce, *, all_replicas: bool) -> bool:
         """Make the operation wait until its records are written.
@@ -231,13 +231,13 @@ class LocalReplica:
             bool(self.acks_all)
             or bool(self.delayed_list_offsets)
             or self.on_committed is not None
-            or self.purgatory.now() < self.awaited_until
+            or self.purgatory.now() < self.expedited_until
         )
 
     @property
     def is_last_write_awaited(self) -> bool:
         """Whether the latest append has to reach all in-sync replicas before it is acknowledged."""
-        return self.alone_until != self.log.state.log_end_offset
+        return self.acked_early_offset != self.log.state.log_end_offset
 
     def expedite_followers(self, now: float, seconds: float = 0.0) -> bool:
         """Stop holding records back from followers, because a consumer needs the high watermark.
@@ -247,12 +247,12 @@ class LocalReplica:
         (acks=0 or 1) may have been held back until this call.
         """
         high_watermark = self.core.high_watermark
-        is_first = now >= self.awaited_until
-        if is_first and high_watermark < self.log.state.log_end_offset:
+        was_batching = now >= self.expedited_until
+        if was_batching and high_watermark < self.log.state.log_end_offset:
             # Some records may have been held back, so send them now.
-            self._tell_followers(WakeUrgency.NOW)
-        self.awaited_until = max(self.awaited_until, now + seconds + LOOKS_AGAIN_SECONDS)
-        return is_first and high_watermark < self.alone_until
+            self._wake_followers(WakeUrgency.NOW)
+        self.expedited_until = max(self.expedited_until, now + seconds + NEXT_FETCH_SECONDS)
+        return was_batching and high_watermark < self.acked_early_offset
 
     def catch_up(self, deadline: float, end: int) -> asyncio.Future[None] | None:
         """Return a future that completes when all in-sync replicas have reached ``end``.
@@ -274,11 +274,13 @@ class LocalReplica:
         waiting = DelayedListOffsets(deadline, end, self.delayed_list_offsets)
         self.delayed_list_offsets.append(waiting)
         self.purgatory.add(waiting)
-        self._tell_followers(WakeUrgency.NOW)
+        self._wake_followers(WakeUrgency.NOW)
         return waiting.future
 
-    def end_quiet(self) -> None:
-        """Call this when the log or the role has changed, before waking any fetch."""
+    def notify_quiet_readers(self) -> None:
+        """Report a change of the log or the role. Call this before waking any fetch."""
+        if not self.quiet_readers:
+            return
         readers, self.quiet_readers = self.quiet_readers, {}
         for reader in readers:
             reader.on_change(self)
@@ -286,10 +288,10 @@ class LocalReplica:
     def on_topic_deleted(self) -> None:
         """Give up any role. Fetches learn of that with their next response."""
         self.core.on_dropped()
-        self.end_quiet()
-        self._tell_followers(WakeUrgency.NO)
+        self.notify_quiet_readers()
+        self._wake_followers(WakeUrgency.NEXT_RESPONSE)
 
-    def _tell_followers(self, wake: WakeUrgency) -> None:
+    def _wake_followers(self, wake: WakeUrgency) -> None:
         for waiter, item in list(self.watchers.items()):
             if waiter.waits_for_appends:
                 waiter.signal(item, wake)
@@ -301,12 +303,11 @@ class LocalReplica:
 
         ``awaited`` is true if the producer waits until the followers have the records.
         """
-        if self.quiet_readers:
-            self.end_quiet()
+        self.notify_quiet_readers()
         if not awaited:
-            self.alone_until = self.log.state.log_end_offset
-        self._tell_followers(
-            WakeUrgency.NOW if awaited or size >= ENOUGH_BYTES else WakeUrgency.SOON
+            self.acked_early_offset = self.log.state.log_end_offset
+        self._wake_followers(
+            WakeUrgency.NOW if awaited or size >= ENOUGH_BYTES else WakeUrgency.BATCHED
         )
 
     def on_stable(self, _log: PartitionLog) -> None:
@@ -316,8 +317,7 @@ class LocalReplica:
         """
         log = self.log.state
         if isinstance(self.core.state, Leader):
-            if self.acks_leader:
-                _complete(self.acks_leader, log.stable_offset, ErrorCode.NONE, self.purgatory)
+            _complete(self.acks_leader, log.stable_offset, ErrorCode.NONE, self.purgatory)
             self.advance()
         elif self.on_copied is not None and log.stable_offset == log.log_end_offset:
             self.on_copied()
@@ -329,7 +329,7 @@ class LocalReplica:
         emptied and starts again at its current end offset.
         """
         core, log = self.core, self.log
-        self.end_quiet()
+        self.notify_quiet_readers()
         if log.log_end_offset < before:
             _log.info(
                 Event(
@@ -378,22 +378,21 @@ class LocalReplica:
         """Pass a new high watermark to the log, complete acks=all requests and wake consumers."""
         high_watermark = self.core.high_watermark
         self.log.high_watermark = high_watermark
-        if self.quiet_readers:
-            self.end_quiet()
+        self.notify_quiet_readers()
         if self.acks_all and self.acks_all[0].required_offset <= high_watermark:
             has_enough = self.core.has_enough_in_sync(self.min_insync_replicas)
             error = ErrorCode.NONE if has_enough else ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
             _complete(self.acks_all, high_watermark, error, self.purgatory)
         if self.delayed_list_offsets:
             self._complete_list_offsets(high_watermark)
-        elsewhere = bool(self.watchers) and self.is_read_elsewhere()
+        # Followers need the new high watermark at once only if consumers read from them.
+        for_followers = WakeUrgency.NEXT_RESPONSE
+        if self.has_follower_reads():
+            for_followers = WakeUrgency.EVEN_IF_EMPTY
         if self.on_committed is not None:
             self.on_committed()
         for waiter, item in list(self.watchers.items()):
-            if not waiter.waits_for_appends:
-                waiter.signal(item, WakeUrgency.NOW)
-            else:
-                waiter.signal(item, WakeUrgency.ANYWAY if elsewhere else WakeUrgency.NO)
+            waiter.signal(item, for_followers if waiter.waits_for_appends else WakeUrgency.NOW)
 
     def _complete_list_offsets(self, reached: float = float("inf")) -> None:
         for operation in [each for each in self.delayed_list_offsets if each.end <= reached]:
@@ -410,13 +409,13 @@ class LocalReplica:
                     self.purgatory.finished(operation)
         self._complete_list_offsets()
         delayed_delete_records, self.delayed_delete_records = self.delayed_delete_records, []
-        for trim in delayed_delete_records:
-            if not trim.done:
-                trim.complete(error)
-                self.purgatory.finished(trim)
+        for deletion in delayed_delete_records:
+            if not deletion.done:
+                deletion.complete(error)
+                self.purgatory.finished(deletion)
         self.wake_readers()
 
-    def ask_again(self, follower: int, but_for: FetchWaiter | None = None) -> None:
+    def reread_follower_fetches(self, follower: int, except_for: FetchWaiter | None = None) -> None:
         """Wake the follower's other waiting fetches, because one fetch had an outdated offset.
 
         A fetch from an old connection may arrive after the fetches of the follower's new
@@ -425,12 +424,12 @@ class LocalReplica:
         offset. Otherwise the high watermark would wait for records that the follower already has.
         """
         for waiter, item in list(self.watchers.items()):
-            if waiter is not but_for and waiter.follower == follower:
+            if waiter is not except_for and waiter.follower == follower:
                 waiter.signal(item, WakeUrgency.NOW)
 
     def wake_readers(self) -> None:
         """Make every waiting fetch read this partition again, after the replica's role changed."""
-        self.end_quiet()
+        self.notify_quiet_readers()
         for waiter, item in list(self.watchers.items()):
             waiter.signal(item, WakeUrgency.NOW)
 
@@ -443,25 +442,25 @@ class LocalReplica:
 
     def on_log_start(self) -> None:
         """Let followers learn of a new log start offset with their next response."""
-        self.end_quiet()
-        self._tell_followers(WakeUrgency.NO)
+        self.notify_quiet_readers()
+        self._wake_followers(WakeUrgency.NEXT_RESPONSE)
 
     def announce_log_start(self) -> None:
         """Send followers the log start offset at once, because a DeleteRecords request waits."""
-        self._tell_followers(WakeUrgency.ANYWAY)
+        self._wake_followers(WakeUrgency.EVEN_IF_EMPTY)
 
     def on_low_watermark(self, low_watermark: int) -> None:
         """Complete the DeleteRecords requests for offsets up to ``low_watermark``."""
         waiting, self.delayed_delete_records = self.delayed_delete_records, []
-        for trim in waiting:
-            if trim.done:
+        for operation in waiting:
+            if operation.done:
                 continue
-            trim.low_watermark = low_watermark
-            if low_watermark >= trim.offset:
-                trim.complete(ErrorCode.NONE)
-                self.purgatory.finished(trim)
+            operation.low_watermark = low_watermark
+            if low_watermark >= operation.offset:
+                operation.complete(ErrorCode.NONE)
+                self.purgatory.finished(operation)
             else:
-                self.delayed_delete_records.append(trim)
+                self.delayed_delete_records.append(operation)
 
 
 def _complete(
@@ -474,9 +473,9 @@ def _complete(
             purgatory.finished(operation)
 
 
-async def followed_up_to(asked: Iterable[tuple[LocalReplica, int]], deadline: float) -> None:
+async def wait_for_followers(ends: Iterable[tuple[LocalReplica, int]], deadline: float) -> None:
     """Wait until followers have everything below these offsets, or until the deadline."""
-    behind = [replica.catch_up(deadline, end) for replica, end in asked]
-    waiting = [followed for followed in behind if followed is not None]
+    futures = [replica.catch_up(deadline, end) for replica, end in ends]
+    waiting = [future for future in futures if future is not None]
     if waiting:
         await Forwarded(asyncio.wait(waiting))

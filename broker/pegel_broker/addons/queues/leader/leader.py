@@ -48,7 +48,7 @@ _log = logging.getLogger("pegel.broker")
 RETRY = 0.1
 GIVE_UP = 10.0
 # How long followers are kept up to date for members that wait, in seconds.
-LONGEST_LOOK = 60.0
+EXPEDITE_SECONDS_MAX = 60.0
 _EMPTY = BatchCache(0, 0)
 # Somebody else leads, or the group was made to begin elsewhere.
 _FENCED = (ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.FENCED_STATE_EPOCH)
@@ -278,7 +278,9 @@ class ShareLeader:
         self._queue[fetch] = None
         fetch.join(self)
         now = self._now()
-        self._replica.expedite_followers(now, min(max(fetch.deadline - now, 0.0), LONGEST_LOOK))
+        self._replica.expedite_followers(
+            now, min(max(fetch.deadline - now, 0.0), EXPEDITE_SECONDS_MAX)
+        )
         self.serve()
 
     def leave(self, fetch: ShareFetch) -> None:
