@@ -31,7 +31,7 @@ _TOPIC = attrgetter("topic", "topic_id")
 
 
 @handles(FetchRequest)
-def fetch(request: Request[FetchRequest]) -> Answer:
+def fetch(request: Request[FetchRequest[list[FetchItem]]]) -> Answer:
     message, broker, version = request.message, request.broker, request.version
     replica_id = message.replica_state.replica_id if version >= 15 else message.replica_id
     follower = replica_id >= 0
@@ -41,7 +41,7 @@ def fetch(request: Request[FetchRequest]) -> Answer:
         return FetchResponse(error_code=ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     replicas = broker.replicas
     is_broker = follower and replicas.on_follower_request(replica_id, message.max_bytes)
-    named: list[FetchItem] = message.topics  # type: ignore[assignment]  # see ``FetchItems``
+    named = message.topics  # decoded by ``FetchItems``
     forgotten: list[Key] = []
     for gone in message.forgotten_topics_data:
         forgotten += [(gone.topic, gone.topic_id.int, number) for number in gone.partitions]
@@ -83,7 +83,7 @@ def fetch(request: Request[FetchRequest]) -> Answer:
         return replicas.follower_fetches.fetch(plan, resolved, build)
     admitted_with = broker.image
 
-    def respond(results: Sequence[PartitionFetchResult]) -> FetchResponse:
+    def respond(results: Sequence[PartitionFetchResult]) -> FetchResponse[FetchedTopics]:
         if not follower and broker.image is not admitted_with:  # Rights may end during a wait.
             lost = _refused(request, items)
             if lost:
@@ -105,7 +105,7 @@ def _min_bytes(requested: int, max_bytes: int, *, follower: bool) -> int:
 
 
 def _refused(
-    request: Request[FetchRequest], items: Sequence[FetchItem]
+    request: Request[FetchRequest[list[FetchItem]]], items: Sequence[FetchItem]
 ) -> dict[FetchItem, PartitionFetchResult]:
     """The errors of the partitions that the gate does not admit for a consumer with ACLs."""
     authorizer = request.broker.authorizer
@@ -118,8 +118,11 @@ def _refused(
 
 
 def _response(
-    request: Request[FetchRequest], plan: FetchPlan, resolved: SessionRequest, found: Found
-) -> FetchResponse:
+    request: Request[FetchRequest[list[FetchItem]]],
+    plan: FetchPlan,
+    resolved: SessionRequest,
+    found: Found,
+) -> FetchResponse[FetchedTopics]:
     replicas, follower = request.broker.replicas, plan.replica_id >= 0
     leaders: set[int] = set()
     topics = FetchedTopics(found, request.version, plan.read_committed)
@@ -138,6 +141,6 @@ def _response(
         # Followers that copy data for a reassignment slow down in favour of the leader's clients.
         throttle_time_ms=round(replicas.clients.present_for() * 1000) if follower else 0,
         session_id=resolved.session_id,
-        responses=topics,  # type: ignore[arg-type]
+        responses=topics,
         node_endpoints=leader_endpoints(request, leaders, NodeEndpoint) if leaders else [],
     )

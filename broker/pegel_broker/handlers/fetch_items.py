@@ -47,7 +47,12 @@ class FetchItems:
         self._count = 0
 
     def read(
-        self, request: FetchRequest, version: int, frame: memoryview, at: int, elements_left: int
+        self,
+        request: FetchRequest[list[FetchItem]],
+        version: int,
+        frame: memoryview,
+        at: int,
+        elements_left: int,
     ) -> tuple[list[FetchItem], int, int]:
         """Read ``request.topics``; see ``ReadArray``."""
         is_flexible, layout = version >= FLEXIBLE, _ROWS[min(version, FLEXIBLE)]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from functools import lru_cache
 from struct import Struct
-from typing import Final
+from typing import Any, Final
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchableTopicResponse, FetchResponse, PartitionData
@@ -53,7 +53,7 @@ class _Topic:
 
 
 class FetchedTopics:
-    """Stands in for ``FetchResponse.responses``, as a ``pre_encoded`` array.
+    """The ``responses`` of a broker's ``FetchResponse``, as a ``pre_encoded`` array.
 
     Attributes:
         failed: the error code of each partition that has one, for the metrics.
@@ -167,7 +167,7 @@ class FetchedTopics:
         return bytes([len(tagged)]) + b"".join(tagged)
 
 
-def topics_of(response: FetchResponse) -> FetchedTopics | None:
+def topics_of(response: FetchResponse[Any]) -> FetchedTopics | None:
     """Return what this broker's response holds, or None if the whole fetch was refused."""
-    topics = getattr(response, "responses")  # noqa: B009 (compiled code would insist on a list)
+    topics = response.responses
     return topics if isinstance(topics, FetchedTopics) else None

@@ -337,6 +337,7 @@ class Message(Struct):
     flexible_from: ClassVar[int]
 
     def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
         cls.is_request = cls.__name__.endswith("Request")
         info = _APIS[cls.__name__.removesuffix("Request" if cls.is_request else "Response")]
         cls.api_key = info.key

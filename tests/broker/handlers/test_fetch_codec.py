@@ -28,6 +28,30 @@ FIELDS = (
 )
 
 
+# What the hand-written codecs have been checked against.
+NEWEST_KNOWN_VERSION = 18
+KNOWN_FIELDS = {
+    f.FetchTopic: "topic topic_id partitions",
+    f.FetchPartition: "partition current_leader_epoch fetch_offset last_fetched_epoch "
+    "log_start_offset partition_max_bytes replica_directory_id high_watermark",
+    f.FetchableTopicResponse: "topic topic_id partitions",
+    f.PartitionData: "partition_index error_code high_watermark last_stable_offset "
+    "log_start_offset diverging_epoch current_leader snapshot_id aborted_transactions "
+    "preferred_read_replica records",
+    f.EpochEndOffset: "epoch end_offset",
+    f.LeaderIdAndEpoch: "leader_id leader_epoch",
+    f.AbortedTransaction: "producer_id first_offset",
+}
+
+
+def test_the_codecs_know_every_version_and_field():
+    """The comparisons below would miss a new tagged field, because they never set it."""
+    advice = "Fetch has changed: adapt handlers/fetch_items.py, fetched_topics.py and these tests"
+    assert VERSIONS[-1] == NEWEST_KNOWN_VERSION, advice
+    for struct, names in KNOWN_FIELDS.items():
+        assert [field.name for field in struct.fields] == names.split(), advice
+
+
 def naming(version, number):
     return (
         {"topic_id": UUID(int=number + 1)} if version >= 13 else {"topic": "tö" * (1 + 50 * number)}

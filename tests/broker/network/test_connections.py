@@ -17,6 +17,7 @@ from dev.support.node import (
     running_node,
     size_of,
 )
+from dev.support.waiting import until
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.codec import encode_request
 from pegel.protocol.errors import ErrorCode
@@ -28,6 +29,7 @@ from pegel.protocol.schema import Message
 from pegel_broker.log.directory import log_directory
 from pegel_broker.network import listener as listener_module
 from pegel_broker.network import responses as responses_module
+from pegel_broker.network.channel import Pause
 
 
 async def _still_serves(client: RawClient) -> None:
@@ -506,3 +508,18 @@ async def test_producers_wait_in_the_line_of_their_topic_and_others_by_client_id
             "other",
             tool.client_id,
         ]
+
+
+@pytest.mark.parametrize("last", Pause, ids=lambda reason: reason.name)
+async def test_reading_resumes_only_when_every_pause_has_ended(last: Pause) -> None:
+    async with running_node() as node:
+        await node.connect()
+        await until(lambda: node.node.listener._connections)
+        connection = list(node.node.listener._connections)[-1]
+        for reason in Pause:
+            connection.begin_pause(reason)
+        for reason in sorted(set(Pause) - {last}):
+            connection.end_pause(reason)
+        assert not connection.transport.is_reading()
+        connection.end_pause(last)
+        assert connection.transport.is_reading()

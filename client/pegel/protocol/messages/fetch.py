@@ -9,6 +9,7 @@ version 6 on.
 from __future__ import annotations
 
 import uuid
+from typing import TYPE_CHECKING, Generic
 
 from pegel.protocol.schema import (
     Message,
@@ -24,6 +25,17 @@ from pegel.protocol.schema import (
     string,
     uuid_,
 )
+
+# Topics are lists of structs, except in a broker, which decodes and encodes them itself.
+if TYPE_CHECKING:
+    from typing_extensions import TypeVar
+
+    Requested = TypeVar("Requested", default="list[FetchTopic]")
+    Fetched = TypeVar("Fetched", default="list[FetchableTopicResponse]")
+else:  # Python 3.11 has no defaults
+    from typing import TypeVar
+
+    Requested, Fetched = TypeVar("Requested"), TypeVar("Fetched")
 
 
 class ReplicaState(Struct):
@@ -54,7 +66,7 @@ class ForgottenTopic(Struct):
     partitions: list[int] = array("int32", "7+")
 
 
-class FetchRequest(Message):
+class FetchRequest(Message, Generic[Requested]):
     cluster_id: str | None = string("12+", None, nullable="12+", tag=0)
     replica_id: int = int32("0-14", -1)
     replica_state: ReplicaState = nested(ReplicaState, "15+", tag=1)
@@ -64,7 +76,7 @@ class FetchRequest(Message):
     isolation_level: int = int8("4+")
     session_id: int = int32("7+")
     session_epoch: int = int32("7+", -1)
-    topics: list[FetchTopic] = array(FetchTopic, "0+", own_reader=True)
+    topics: Requested = array(FetchTopic, "0+", own_reader=True)
     forgotten_topics_data: list[ForgottenTopic] = array(ForgottenTopic, "7+")
     rack_id: str = string("11+")
 
@@ -118,9 +130,9 @@ class NodeEndpoint(Struct):
     rack: str | None = string("16+", None, nullable="16+")
 
 
-class FetchResponse(Message):
+class FetchResponse(Message, Generic[Fetched]):
     throttle_time_ms: int = int32("1+")
     error_code: int = int16("7+")
     session_id: int = int32("7+")
-    responses: list[FetchableTopicResponse] = array(FetchableTopicResponse, "0+", pre_encoded=True)
+    responses: Fetched = array(FetchableTopicResponse, "0+", pre_encoded=True)
     node_endpoints: list[NodeEndpoint] = array(NodeEndpoint, "16+", tag=0)
