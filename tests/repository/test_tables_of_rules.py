@@ -18,7 +18,7 @@ def rows(page):
 
 
 def test_the_architecture_shows_each_standing_with_its_rules():
-    shown = {row[0]: row[2:] for row in rows("ARCHITECTURE.md") if len(row) == 9}
+    shown = {row[0]: row[1:] for row in rows("ARCHITECTURE.md") if len(row) == 8}
     del shown["standing"]
     assert shown == {
         one.name: [rule.name.lower() for rule in one[1:]]
