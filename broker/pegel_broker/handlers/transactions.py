@@ -52,7 +52,8 @@ PRODUCER_IDS_AT_ONCE = 16_000
 # A partition with more producers has them encoded only as the client reads the response. A day of
 # a Flink job leaves tens of thousands in each partition, and every subtask asks for all of them.
 LISTED_PRODUCERS_MAX = 20
-# A ``ProducerState`` without tagged fields. It has the fields of a ``ProducerSummary``.
+# A ``ProducerState`` without tagged fields. It has the fields of a ``ProducerSummary``. The
+# generated codec needs an object for each producer, and takes about eight times as long.
 _PRODUCER_ROW = Struct(">qiiqiqx")
 
 

@@ -19,6 +19,11 @@ def _key(group: str, name: str) -> str:
     return f"group {group}: {name}"
 
 
+def group_of(key: str) -> str:
+    """The group to which a stored config belongs."""
+    return key.removeprefix("group ").rpartition(": ")[0]
+
+
 def record_of(group: str, name: str, value: str | None) -> ConfigRecord:
     """The group's config has this value now; None: it has none of its own."""
     return ConfigRecord(*PLACE, _key(group, name), value)
@@ -34,4 +39,4 @@ def configs_of(image: MetadataImage, group: str, names: Iterable[str]) -> dict[s
 
 def groups_with_configs(image: MetadataImage) -> list[str]:
     keys = image.configs.get(PLACE, {})
-    return sorted({key.removeprefix("group ").rpartition(": ")[0] for key in keys})
+    return sorted({group_of(key) for key in keys})

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 
 import pytest
@@ -25,7 +26,8 @@ from pegel.protocol.messages.offset_fetch import (
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.schema import Message
 from pegel.runtime.steps import ELEMENTS_PER_TURN
-from pegel_broker.handlers.turns import BATCH_COST
+from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.turns import BATCH_COST, stepwise
 from tests.broker.handlers.classic_group_requests import commit, node_with_coordinator
 
 BATCHES_PER_TURN = ELEMENTS_PER_TURN // BATCH_COST
@@ -138,3 +140,30 @@ async def test_a_wide_write_without_acks_closes_its_connection_if_refused():
         client = await node.connect()
         await client.send(_many_batches(BATCHES_PER_TURN + 1, 0), 9)
         assert await client.is_closed()
+
+
+def _driven(message, costs, taken):
+    @stepwise
+    def handler(_request):
+        try:
+            for cost in costs:
+                taken.append(cost)
+                yield cost
+        finally:
+            taken.append("end")
+        return ApiVersionsResponse()
+
+    return handler(Request(None, message, 0, "client", "peer"))
+
+
+def test_a_small_request_is_answered_without_an_event_loop():
+    assert _driven(ApiVersionsRequest(), [1, 1], []) == ApiVersionsResponse()
+
+
+async def test_the_steps_end_when_nobody_waits_for_their_response_any_more():
+    taken = []
+    response = asyncio.create_task(_driven(ApiVersionsRequest(), [ELEMENTS_PER_TURN] * 9, taken))
+    await asyncio.sleep(0)
+    response.cancel()
+    await asyncio.wait([response])
+    assert taken == [ELEMENTS_PER_TURN, "end"]

@@ -49,6 +49,7 @@ _READ_GROUP = Need(_R.GROUP, _O.READ, "group_id")
 _WRITE_TRANSACTION = Need(_R.TRANSACTIONAL_ID, _O.WRITE, "transactional_id")
 ALTERNATIVELY = "alternatively"
 _IN_ANSWER = "to see it in the response"
+_VALUES = "to see the values of its configs"
 _OPERATIONS = "to see the authorized operations"
 
 NEEDS: Mapping[ApiKey, tuple[Need, ...] | NoRightNeeded] = {
@@ -200,7 +201,14 @@ NEEDS: Mapping[ApiKey, tuple[Need, ...] | NoRightNeeded] = {
         Need(_R.GROUP, _O.DELETE, "group_id"),
         Need(_R.TOPIC, _O.READ, "topics"),
     ),
-    _A.DESCRIBE_EVENTS: _cluster(_O.DESCRIBE),
+    _A.DESCRIBE_EVENTS: (
+        Need(_R.CLUSTER, _O.DESCRIBE),
+        Need(_R.TOPIC, _O.DESCRIBE_CONFIGS, when=_VALUES),
+        Need(_R.GROUP, _O.DESCRIBE_CONFIGS, when=_VALUES),
+        Need(
+            _R.CLUSTER, _O.DESCRIBE_CONFIGS, when="to see the values of quotas and broker configs"
+        ),
+    ),
     _A.DESCRIBE_LEVELS: _cluster(_O.DESCRIBE),
     _A.DESCRIBE_THROTTLED: (
         Need(_R.CLUSTER, _O.DESCRIBE_CONFIGS),

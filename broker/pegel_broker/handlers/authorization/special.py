@@ -23,6 +23,7 @@ from pegel.protocol.schema import Message
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.coordinator.group.classic.states import join_refused
 from pegel_broker.handlers.authorization.authorized_request import ERRORS, AuthorizedRequest, after
+from pegel_broker.handlers.authorization.event_values import describe_events
 from pegel_broker.handlers.context import Answer
 from pegel_broker.handlers.produce import is_transactional
 from pegel_broker.handlers.response_fields import OPERATIONS_NOT_ASKED, identity
@@ -526,6 +527,7 @@ SPECIAL: Mapping[ApiKey, Special] = {
     ApiKey.DELETE_TOPICS: delete_topics,
     ApiKey.DESCRIBE_CLUSTER: describe_cluster,
     ApiKey.DESCRIBE_CONFIGS: configs,
+    ApiKey.DESCRIBE_EVENTS: describe_events,
     ApiKey.DESCRIBE_GROUPS: describe_groups,
     ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS: describe_share_offsets,
     ApiKey.DESCRIBE_TOPIC_PARTITIONS: describe_topic_partitions,
