@@ -160,6 +160,7 @@ CORES = [
     "broker/pegel_broker/log/checkpoint_files.py",
     "broker/pegel_broker/log/compaction/decisions.py",
     "broker/pegel_broker/log/compaction/key_table.py",
+    "broker/pegel_broker/log/segments/batch_cursor.py",
     "broker/pegel_broker/log/segments/index.py",
     "broker/pegel_broker/log/leader_epochs.py",
     "broker/pegel_broker/log/producers/producer_state.py",

@@ -10,11 +10,6 @@ from typing import Any
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
-    CONTROL,
-    LENGTH_OVERHEAD,
-    BatchHeader,
-    check_batch,
-    iter_batches,
     read_header,
     set_base_offset,
     set_leader_epoch,
@@ -36,6 +31,7 @@ from pegel_broker.log.read.file_reader import FileReader
 from pegel_broker.log.read.read_queue import ReadQueue
 from pegel_broker.log.read.timestamp_lookup import find_newest, find_time
 from pegel_broker.log.results import AppendResult, Buffer, FindAborted, ReadResult, TimestampOffset
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import MAX_RELATIVE_OFFSET
 from pegel_broker.log.segments.rewriting import SegmentWriter
 from pegel_broker.log.segments.segment import Segment
@@ -340,7 +336,7 @@ class PartitionLog:
         if check is not None and not own:
             # The topic's config may have changed since the batch was checked on another thread.
             check.decide(check.read(batch) if found is None else found, config)
-        return self._lead(header, batch, leader_epoch, now_ms)
+        return self._append_at_end(batch, leader_epoch, now_ms)
 
     def append_for_coordinator(self, batch: Buffer, leader_epoch: int, now_ms: int) -> AppendResult:
         """Append a batch that a coordinator writes on behalf of a producer.
@@ -354,7 +350,7 @@ class PartitionLog:
         check_size(len(batch), self.state.config)
         header = read_header(batch)
         self.state.producers.check_coordinators(header)
-        return self._lead(header, batch, leader_epoch, now_ms)
+        return self._append_at_end(batch, leader_epoch, now_ms)
 
     def append_marker(
         self, marker: EndMarker, leader_epoch: int, now_ms: int, transaction_version: int = 0
@@ -375,14 +371,12 @@ class PartitionLog:
             # of the transaction that has just ended. Otherwise the next transaction could begin
             # here without the coordinator knowing, and nobody would ever end it.
             self.state.producers.revoke_verification(marker.producer_id)
-        return self._lead(read_header(batch), batch, leader_epoch, now_ms)
+        return self._append_at_end(batch, leader_epoch, now_ms)
 
-    def _lead(
-        self, header: BatchHeader, batch: Buffer, leader_epoch: int, now_ms: int
-    ) -> AppendResult:
+    def _append_at_end(self, batch: Buffer, leader_epoch: int, now_ms: int) -> AppendResult:
         """Append a checked batch at the log end, in this leader epoch."""
         state, config = self.state, self.state.config
-        view = _own(batch, writable=True)
+        view = _view_to_keep(batch, writable=True)
         base_offset = state.log_end_offset
         set_base_offset(view, 0, base_offset)
         set_leader_epoch(view, 0, leader_epoch)
@@ -390,8 +384,7 @@ class PartitionLog:
         if config.log_append_time:
             set_log_append_time(view, 0, now_ms)
             append_time = now_ms
-            header = read_header(view)  # Derive everything from the stored bytes, as followers do.
-        self._append(header, view, base_offset, leader_epoch, now_ms)
+        count = self._append(view, now_ms)
         return AppendResult(
             base_offset,
             state.log_end_offset - 1,
@@ -399,7 +392,7 @@ class PartitionLog:
             state.log_start_offset,
             False,
             len(view),
-            header.record_count,
+            count,
         )
 
     def append_restored(self, records: Buffer, leader_epoch: int, now_ms: int) -> AppendResult:
@@ -414,11 +407,11 @@ class PartitionLog:
         state = self.state
         found = check_restored_batches(records, state.log_end_offset)
         first_offset = state.log_end_offset
-        view = _own(records, writable=True)
+        view = _view_to_keep(records, writable=True)
         for position, header in found:
             batch = view[position : position + header.size]
             set_leader_epoch(batch, 0, leader_epoch)
-            self._append(header, batch, header.base_offset, leader_epoch, now_ms)
+            self._append(batch, now_ms)
         return AppendResult(
             first_offset,
             state.log_end_offset - 1,
@@ -454,54 +447,40 @@ class PartitionLog:
         """
         self._check_writable(len(records), own=True)
         state = self.state
-        # Each entry has a header, and the byte positions at which the batch starts and ends.
-        batches: list[tuple[BatchHeader, int, int]] = []
-        size = 0
+        # Nothing is appended before all batches are checked: no checksum covers a base offset, so
+        # only the next batch can show that one is too high.
+        batch, batches, size = BatchCursor(records), 0, 0
         first_offset = next_offset = state.log_end_offset
-        gaps = state.gaps
-        try:
-            for position, header in iter_batches(records):
-                check_batch(records, position, header)
-                if header.base_offset > next_offset:
-                    gaps = True
-                elif header.base_offset < next_offset:
-                    if not batches and may_begin_at(state, header.base_offset, header.next_offset):
-                        first_offset = header.base_offset
-                    else:
-                        raise LogError(
-                            ErrorCode.OFFSET_OUT_OF_RANGE,
-                            f"a batch at offset {header.base_offset} overlaps the log of "
-                            f"{self.topic}-{self.partition}, which ends at {next_offset}",
-                        )
-                next_offset = header.base_offset + header.last_offset_delta + 1
-                size = position + header.batch_length + LENGTH_OVERHEAD
-                batches.append((header, position, size))
-                if len(batches) == most:
-                    break
-        except CorruptBatchError as error:
-            raise LogError(error.code, str(error)) from error
+        gaps = False
+        while (most is None or batches < most) and batch.advance() and batch.is_whole:
+            try:
+                batch.check()
+            except CorruptBatchError as error:
+                raise LogError(error.code, str(error)) from error
+            if batch.base_offset > next_offset:
+                gaps = True
+            elif batch.base_offset < next_offset and (
+                batches or not may_begin_at(state, batch.base_offset, batch.next_offset)
+            ):
+                raise LogError(
+                    ErrorCode.OFFSET_OUT_OF_RANGE,
+                    f"a batch at offset {batch.base_offset} overlaps the log of "
+                    f"{self.topic}-{self.partition}, which ends at {next_offset}",
+                )
+            if not batches:
+                first_offset = batch.base_offset
+            batches, size, next_offset = batches + 1, batch.end, batch.next_offset
         if gaps and not state.gaps:
             state.gaps = True
             note_gaps(state, self._directory)
         if first_offset < state.log_end_offset:
             begin_at(state, self._writer, self.checkpoints, first_offset)
-        first = state.log_end_offset
-        # If only a small part of ``records`` is appended, ``_own`` copies that part, so that the
-        # rest of the buffer can be freed.
-        view = _own(memoryview(records)[:size])
-        now_ms = self._directory.clock.wall_ms()
-        count = 0
-        for header, begin, end in batches:
-            piece = view[begin:end]
-            self._append(header, piece, header.base_offset, header.partition_leader_epoch, now_ms)
-            count += header.record_count
-        if batches:
-            first = batches[0][0].base_offset
-            if first < state.log_start_offset:
-                # The first epoch starts at the log start offset, as it does on the leader.
-                state.epochs.truncate_from_start(state.log_start_offset)
+        count = self._append(_view_to_keep(batch.between(0, size)), self._directory.clock.wall_ms())
+        if first_offset < state.log_start_offset:
+            # The first epoch starts at the log start offset, as it does on the leader.
+            state.epochs.truncate_from_start(state.log_start_offset)
         return AppendResult(
-            first, state.log_end_offset - 1, -1, state.log_start_offset, False, size, count
+            first_offset, state.log_end_offset - 1, -1, state.log_start_offset, False, size, count
         )
 
     def _check_writable(self, size: int, *, own: bool) -> None:
@@ -510,59 +489,59 @@ class PartitionLog:
             raise state.refusal()
         self._directory.check_writable(size, own=own)
 
-    def _append(
-        self, header: BatchHeader, batch: memoryview, base_offset: int, epoch: int, now_ms: int
-    ) -> None:
-        """Append a checked batch at the log end."""
-        state = self.state
-        size = len(batch)
-        last_offset = base_offset + header.last_offset_delta
-        timestamp = header.max_timestamp
-        # A leader that runs an earlier release might not have verified the header's largest
-        # timestamp.
-        if timestamp < header.base_timestamp:
-            timestamp = header.newest_ms
-        segment = self._segments.all[-1]
-        if segment.size and self._must_roll(segment, size, last_offset, timestamp, now_ms):
-            self._writer.roll(now_ms)
-            segment = self._segments.all[-1]
+    def _append(self, batches: memoryview, now_ms: int) -> int:
+        """Append checked batches that have their offsets and epochs. Return the number of records.
+
+        Leaders and followers derive everything from these bytes, so that they agree.
+        """
+        batch, records = BatchCursor(batches), 0
+        has_more = batch.advance()
+        while has_more:
+            if self._must_roll(batch, now_ms):
+                self._writer.roll(now_ms)
+            # All batches that fit into the active segment are cached and written as one run.
+            start, base_offset, count = batch.position, batch.base_offset, 0
+            while True:
+                self._add_to_state(batch, now_ms)
+                count, records = count + 1, records + batch.record_count
+                end, next_offset = batch.end, batch.next_offset
+                has_more = batch.advance()
+                if not has_more or self._must_roll(batch, now_ms):
+                    break
+            self._writer.append(batches[start:end], count, base_offset, next_offset)
+        return records
+
+    def _add_to_state(self, batch: BatchCursor, now_ms: int) -> None:
+        """Add a batch to the active segment's index, the leader epochs and the producer state."""
+        state, segment, timestamp = self.state, self._segments.all[-1], batch.newest_ms
         if not segment.size:
             segment.first_timestamp = timestamp
         index = segment.index
         assert index is not None
-        index.add(
-            last_offset - segment.base_offset,
-            segment.size,
-            size,
-            timestamp,
-            state.config.index_interval_bytes,
-        )
+        relative = batch.last_offset - segment.base_offset
+        index.add(relative, segment.size, batch.size, timestamp, state.config.index_interval_bytes)
         segment.max_timestamp = index.max_timestamp
-        segment.size += size
+        segment.size += batch.size
         segment.changed_ms = now_ms
-        if epoch != state.epochs.latest:
-            self._assign_epoch(epoch, base_offset)
-        if header.producer_id >= 0:
-            if header.attributes & CONTROL:
-                self._end_transaction(header, batch, base_offset)
+        if batch.leader_epoch != state.epochs.latest:
+            self._assign_epoch(batch.leader_epoch, batch.base_offset)
+        if batch.producer_id >= 0:
+            if batch.is_control:
+                self._end_transaction(batch)
             else:
-                state.producers.update(header, base_offset, now_ms)
-            if state.config.flush_transactions and header.is_transactional:
+                state.producers.update(batch.header(), batch.base_offset, now_ms)
+            if batch.is_transactional and state.config.flush_transactions:
                 self._writer.sync_soon()
-        self._writer.append(segment, base_offset, batch, size)
-        state.log_end_offset = last_offset + 1
 
-    def _end_transaction(self, header: BatchHeader, batch: Buffer, offset: int) -> None:
-        marker = read_marker(batch) if header.record_count else None
-        aborted = self.state.producers.end_transaction(header, marker, offset)
+    def _end_transaction(self, batch: BatchCursor) -> None:
+        marker = read_marker(batch.view()) if batch.record_count else None
+        aborted = self.state.producers.end_transaction(batch.header(), marker, batch.base_offset)
         if aborted is not None:
             self.state.aborted += aborted.encode()
             # A receipt proves only the commits since the latest abort (``lost_ends/receipts.py``).
             self._writer.sync_soon()
 
-    def _must_roll(
-        self, segment: Segment, size: int, last_offset: int, timestamp: int, now_ms: int
-    ) -> bool:
+    def _must_roll(self, batch: BatchCursor, now_ms: int) -> bool:
         """Whether this batch has to go into a new segment.
 
         As in Kafka, a segment is rolled when it gets too large, when its first batch is too old, or
@@ -571,11 +550,13 @@ class PartitionLog:
         ``segment.jitter.ms`` gives each segment a different maximum age, so that topics which were
         created together do not roll all their segments at once.
         """
-        config = self.state.config
-        grown = segment.size + size
+        config, segment = self.state.config, self._segments.all[-1]
+        if not segment.size:
+            return False
+        grown = segment.size + batch.size
         if grown > config.roll_bytes or grown > self._directory.space.segment_bytes_max:
             return True
-        first = segment.first_timestamp
+        first, timestamp = segment.first_timestamp, batch.newest_ms
         age = timestamp - first if first >= 0 and timestamp >= 0 else now_ms - segment.created_ms
         index = segment.index
         assert index is not None
@@ -585,7 +566,7 @@ class PartitionLog:
             )
         return (
             age > config.segment_ms - segment.jitter_ms
-            or last_offset - segment.base_offset > MAX_RELATIVE_OFFSET
+            or batch.last_offset - segment.base_offset > MAX_RELATIVE_OFFSET
             or index.is_full(config.segment_index_bytes)
         )
 
@@ -650,7 +631,7 @@ class PartitionLog:
         # Read from the cache if it has the offset. Do the same if the offset lies in a gap between
         # the written and the unwritten batches.
         if 0 <= first <= offset or offset >= state.written_offset:
-            found = self._tail.read(offset, max_bytes, limit, end, min_one)
+            found = self._tail.read(offset, max_bytes, limit, min_one)
             if memory_bytes is None or found.size <= memory_bytes or offset >= state.written_offset:
                 return found
         # The files cannot be read during a truncation. The caller fetches again, and is answered
@@ -848,7 +829,7 @@ class PartitionLog:
         self._writer.set_ready()
 
 
-def _own(records: Buffer, *, writable: bool = False) -> memoryview:
+def _view_to_keep(records: Buffer, *, writable: bool = False) -> memoryview:
     """Return a view of ``records`` that can be kept in memory without wasting space.
 
     The bytes are copied if they are a small part of a large buffer, or if they are read-only and

@@ -22,8 +22,9 @@ from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.kernel import SimLoop
 from dev.simulation.cluster.marks import changes_noted
 from dev.support.compaction_history import records_of
-from pegel.protocol.record_batch.batch import BatchHeader, read_header
+from pegel.protocol.record_batch.batch import BatchHeader, iter_batches, read_header
 from pegel_broker.log.partition_log import PartitionLog
+from pegel_broker.log.results import Buffer
 from pegel_broker.node.node import Node
 from pegel_broker.replication.partition.partition import Follower, Leader
 from pegel_broker.replication.partition.replica import LocalReplica
@@ -394,25 +395,32 @@ class Checker:
         """
         known = self.content.setdefault(key, {})
         for n, replica in trusted:
-            tail = replica.log._tail
-            offsets, buffers = tail._offsets, tail._buffers
             limit = min(committed, replica.core.high_watermark)
             # Backwards, until reaching one that was compared before.
-            for index in range(bisect_left(offsets, limit, tail._head) - 1, tail._head - 1, -1):
-                found = _checksum(buffers[index], _CRC_AT)
-                before = known.setdefault(offsets[index], found)
+            for offset, cached in _cached_below(replica, limit):
+                found = _checksum(cached, _CRC_AT)
+                before = known.setdefault(offset, found)
                 if before is not found and before == found:
                     break
                 if replica.log.config.compact_policy:
-                    batch = bytes(buffers[index])
-                    original = self.originals.setdefault((key, offsets[index]), batch)
+                    batch = bytes(cached)
+                    original = self.originals.setdefault((key, offset), batch)
                     if before != found and _is_left_of(batch, original):
                         continue
                 if before != found:
                     self.cluster.fail(
-                        f"{_name(trusted)}@{offsets[index]} at node {n} is another batch than "
-                        "committed"
+                        f"{_name(trusted)}@{offset} at node {n} is another batch than committed"
                     )
+
+
+def _cached_below(replica: LocalReplica, limit: int) -> Iterator[tuple[int, Buffer]]:
+    """The base offset and the bytes of each cached batch below ``limit``, the newest first."""
+    tail = replica.log._tail
+    for index in range(bisect_left(tail._offsets, limit, tail._head) - 1, tail._head - 1, -1):
+        run = tail._buffers[index]
+        for at, header in reversed(list(iter_batches(run))):
+            if header.base_offset < limit:
+                yield header.base_offset, run[at : at + header.size]
 
 
 def _is_left_of(batch: bytes, original: bytes) -> bool:

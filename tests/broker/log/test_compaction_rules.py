@@ -57,7 +57,7 @@ def _batch(offset: int, *records: Pair, **more: int | bool) -> bytearray:
 def _keys(start: int, *batches: bytearray, transactions: Transactions | None = None) -> KeyMap:
     keys = KeyMap(start, transactions=transactions)
     for batch in batches:
-        assert keys.add(batch, 0, read_header(batch))
+        assert keys.add(batch)
     return keys
 
 
@@ -210,7 +210,7 @@ def test_the_age_of_a_segment() -> None:
 def test_a_pass_that_starts_within_a_segment_makes_progress() -> None:
     keys = KeyMap(2, table_bytes=48)
     batches = [_batch(n, (b"key-%d" % n, b"v")) for n in range(5)]
-    assert [keys.add(b, 0, read_header(b)) for b in batches] == [True, True, True, True, False]
+    assert [keys.add(b) for b in batches] == [True, True, True, True, False]
     assert (len(keys), keys.end_offset) == (2, 4)
 
 

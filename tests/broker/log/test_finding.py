@@ -8,7 +8,7 @@ import pytest
 
 from dev.support.logs import batch
 from dev.support.tiers import quick_first
-from pegel_broker.log.segments.reading import MisreadError, find_batches
+from pegel_broker.log.segments.reading import MisreadError, Wanted, find_batches
 
 
 def _segment(choose: random.Random) -> tuple[bytes, list[tuple[int, int, int, int]]]:
@@ -37,28 +37,20 @@ def test_all_batches_within_the_limit_are_found(seed: int) -> None:
     max_bytes, min_one = choose.choice([0, 1_000, 30_000, 10_000_000]), choose.random() < 0.7
     window = choose.choice([61, 500, 16_384, 1 << 20])
     reads: list[int] = []
-    below = [p[2] for p in places if p[1] <= limit and choose.random() < 0.5]
+    entries = [(p[1] - 1, p[2]) for p in places if choose.random() < 0.5]
+    wrong = [(choose.randrange(end_offset), choose.randint(-9, len(data) + 9)) for _ in range(3)]
 
-    def known(most: int) -> int:
-        return max((at for at in below if at <= most), default=0)
+    def indexed(position: int, offset: int) -> list[tuple[int, int]]:
+        return wrong + [
+            (last, at) for last, at in entries[::-1] if at <= position and last < offset
+        ]
 
     def read(position: int, size: int) -> bytes:
         reads.append(size)
         return data[position : position + size]
 
-    result, end = find_batches(
-        read,
-        begin,
-        len(data),
-        offset,
-        limit,
-        max_bytes,
-        min_one=min_one,
-        slack=5_000,
-        end_offset=end_offset,
-        window=window,
-        known=known,
-    )
+    wanted = Wanted(offset, limit, max_bytes, min_one, len(data), end_offset, slack=5_000)
+    result, end = find_batches(read, begin, wanted, window, indexed)
     records, size = result.records, result.size
     first_offset, next_offset = result.first_offset, result.next_offset
     assert max(reads) <= window + 5_000
@@ -72,8 +64,7 @@ def test_all_batches_within_the_limit_are_found(seed: int) -> None:
     if fits:
         assert (end - size, end) == (start, fits[-1][3])
         assert first_offset == fits[0][0]
-        following = [p[0] for p in places if p[2] == end]  # after a gap, if there is one
-        assert next_offset in (fits[-1][1], *following)
+        assert next_offset == fits[-1][1]
         assert not records or b"".join(records) == data[start:end]
     else:
         gap_end = max(offset, min(candidates[0][0], limit))
@@ -84,17 +75,7 @@ def test_corrupt_headers_are_detected() -> None:
     data = bytearray(b"".join(batch(size=9_000, base_offset=n) for n in range(5)))
     size = len(data) // 5
     data[2 * size + 8 : 2 * size + 12] = b"\0\0\0\0"  # the third one's length
+    wanted = Wanted(0, 5, 1 << 20, min_one=True, end=len(data), end_offset=5, slack=0)
     with pytest.raises(MisreadError) as raised:
-        find_batches(
-            lambda at, size: bytes(data[at : at + size]),
-            0,
-            len(data),
-            0,
-            5,
-            1 << 20,
-            min_one=True,
-            slack=0,
-            end_offset=5,
-            window=1_000,
-        )
+        find_batches(lambda at, size: data[at : at + size], 0, wanted, 1_000, lambda *_: [])
     assert raised.value.position == 2 * size

@@ -25,9 +25,10 @@ def short_turns(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def _old_log(harness: Harness, *, is_compacted: bool = False) -> PartitionLog:
-    """Its index cannot be used to skip batches: the log may have gaps, or the segment is closed."""
+    """Reads cannot skip batches: the index has no entries, or the small segment is closed."""
     closed = config(segment_bytes=BATCHES * BATCH_BYTES)
-    manager = await harness.manager(config(cleanup_policy="compact") if is_compacted else closed)
+    compacted = config(cleanup_policy="compact", index_interval_bytes=1 << 20)
+    manager = await harness.manager(compacted if is_compacted else closed)
     log = manager.create("t", 0, TOPIC_ID)
     for offset in range(BATCHES + 1):
         log.append_as_follower(batch(base_offset=offset))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel.protocol.record_batch.batch import BatchHeader
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import (
     OFFSET_ENTRY,
     TIME_ENTRY,
@@ -34,11 +34,11 @@ class IndexCheck:
         self._covered = 0  # the size of the derived offset index at the latest stored entry
         self._has_wrong_entry = False
 
-    def on_batch(self, position: int, header: BatchHeader) -> None:
+    def on_batch(self, batch: BatchCursor) -> None:
         """Compare the entries up to this intact batch."""
-        derived, size = self.derived, header.size
-        relative = header.last_offset - self._base_offset
-        derived.add(relative, position, size, header.newest_ms, self._interval_bytes)
+        derived, position, size = self.derived, batch.position, batch.size
+        relative = batch.last_offset - self._base_offset
+        derived.add(relative, position, size, batch.newest_ms, self._interval_bytes)
         if self._offsets_at + OFFSET_ENTRY.size <= len(self._offsets):
             entry = OFFSET_ENTRY.unpack_from(self._offsets, self._offsets_at)
             if entry[0] <= relative or entry[1] < position + size:

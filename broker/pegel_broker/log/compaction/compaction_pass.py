@@ -7,7 +7,7 @@ from contextlib import closing
 from functools import partial
 from typing import Protocol, TypeVar
 
-from pegel.protocol.record_batch.batch import iter_batches, read_header
+from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.runtime.disk_retry import is_temporary
 from pegel.runtime.timeouts import shielded
@@ -125,7 +125,7 @@ class CompactionPass:
             with closing(reader):
                 while (chunk := await self._step(reader.next_chunk)) is not None:
                     self._check()
-                    if not await self._step(partial(_note, keys, chunk, reader), len(chunk)):
+                    if not await self._step(partial(keys.add, chunk), len(chunk)):
                         return
             keys.skip_to(span.next_base)
 
@@ -166,14 +166,13 @@ class CompactionPass:
         """Write what remains of the segment. Open the writer only once a batch has changed."""
         rules = self._rules()
         with closing(self._reader(segment)) as reader:
-            while (read := await self._step(partial(_next_chunk, reader))) is not None:
+            while (chunk := await self._step(reader.next_chunk)) is not None:
                 self._check()
-                chunk, producer_ids = read
                 if not writer.is_open and read_header(chunk).base_offset >= self._keys.end_offset:
                     # No batch has changed so far. The remaining batches cannot change either,
                     # because they lie beyond the range of the key map.
                     return
-                of_chunk = self._with_producers(rules, producer_ids)
+                of_chunk = self._with_producers(rules, reader.producer_ids)
                 ends = is_last and reader.is_at_end
                 judge = partial(_filter, chunk, self._keys, of_chunk, ends, reader)
                 left = await self._step(judge, len(chunk))
@@ -188,7 +187,7 @@ class CompactionPass:
         with closing(self._reader(segment, end=end)) as reader:
             while (chunk := await self._step(reader.next_chunk)) is not None:
                 self._check()
-                await self._step(partial(writer.copy, chunk), 2 * len(chunk))
+                await self._step(partial(writer.add, [chunk]), 2 * len(chunk))
 
     def _with_producers(
         self, rules: decisions.Rules, producer_ids: Collection[int]
@@ -235,22 +234,6 @@ class CompactionPass:
         await shielded(self._log.replace_segments(old, writer, aborted))
 
 
-def _note(keys: decisions.KeyMap, chunk: bytes, reader: SegmentReader) -> bool:
-    """Add the keys of a chunk to ``keys``. Return False if they do not all fit."""
-    try:
-        return all(keys.add(chunk, at, header) for at, header in iter_batches(chunk))
-    except CorruptBatchError as error:
-        raise _damage(reader, error) from None
-
-
-def _next_chunk(reader: SegmentReader) -> tuple[bytes, set[int]] | None:
-    """Return the next chunk, and the ids of the producers that wrote its batches."""
-    chunk = reader.next_chunk()
-    if chunk is None:
-        return None
-    return chunk, {header.producer_id for _, header in iter_batches(chunk)}
-
-
 def _filter(
     chunk: bytes,
     keys: decisions.KeyMap,
@@ -261,8 +244,4 @@ def _filter(
     try:
         return decisions.compact(chunk, keys, rules, ends_segment=ends_segment)
     except CorruptBatchError as error:
-        raise _damage(reader, error) from None
-
-
-def _damage(reader: SegmentReader, error: CorruptBatchError) -> CorruptLogError:
-    return CorruptLogError(reader.path, reader.chunk_position, f"compaction: {error}")
+        raise CorruptLogError(reader.path, reader.chunk_position, f"compaction: {error}") from None

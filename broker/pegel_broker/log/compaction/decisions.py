@@ -22,12 +22,12 @@ from collections.abc import Collection, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple
 
-from pegel.protocol.record_batch.batch import BatchHeader, check_crc, iter_batches
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
 from pegel.protocol.record_batch.retain import Keep, keyed_records, retain_records
 from pegel_broker.log.compaction.key_table import KeyTable, survivors
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.producers.aborted_transactions import decode_entries
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 
 # The default of ``log.cleaner.dedupe.buffer.size``.
 TABLE_BYTES = 128 * 1024 * 1024
@@ -59,7 +59,7 @@ class Transactions:
         # Offsets of the markers that this pass has removed.
         self.removed: set[int] = set()
 
-    def is_aborted(self, header: BatchHeader) -> bool:
+    def is_aborted(self, batch: BatchCursor) -> bool:
         # There may be many aborted transactions, so they are decoded here, on first use, and not on
         # the event loop.
         if self._ranges is None:
@@ -67,28 +67,28 @@ class Transactions:
             for one in decode_entries(self._aborted):
                 found = self._ranges.setdefault(one.producer_id, [])
                 found.append((one.first_offset, one.marker_offset))
-        ranges = self._ranges.get(header.producer_id, ())
-        at = bisect_right(ranges, (header.base_offset, _LATEST_MS)) - 1
-        return at >= 0 and header.base_offset < ranges[at][1]
+        ranges = self._ranges.get(batch.producer_id, ())
+        at = bisect_right(ranges, (batch.base_offset, _LATEST_MS)) - 1
+        return at >= 0 and batch.base_offset < ranges[at][1]
 
-    def counts(self, header: BatchHeader) -> bool:
+    def counts(self, batch: BatchCursor) -> bool:
         """Whether the records of a batch are known to be committed."""
-        return not header.is_transactional or (
-            header.base_offset >= self.known_from and not self.is_aborted(header)
+        return not batch.is_transactional or (
+            batch.base_offset >= self.known_from and not self.is_aborted(batch)
         )
 
-    def on_batch(self, header: BatchHeader) -> None:
+    def on_batch(self, batch: BatchCursor) -> None:
         """Note that the compaction pass has reached this batch."""
-        if header.is_transactional:
-            self._begun.add(header.producer_id)
+        if batch.is_transactional:
+            self._begun.add(batch.producer_id)
 
-    def end(self, header: BatchHeader) -> bool:
+    def end(self, batch: BatchCursor) -> bool:
         """Note that the pass has reached a transaction's marker.
 
         Returns whether the pass has seen any batch of that transaction.
         """
-        is_left = header.producer_id in self._begun
-        self._begun.discard(header.producer_id)
+        is_left = batch.producer_id in self._begun
+        self._begun.discard(batch.producer_id)
         return is_left
 
 
@@ -129,36 +129,36 @@ class KeyMap:
     def __len__(self) -> int:
         return 0 if self._last is None else len(self._last)
 
-    def add(self, buffer: Buffer, position: int, header: BatchHeader) -> bool:
-        """Add the keys of a batch, and return False if there is not enough room for them.
+    def add(self, chunk: Buffer) -> bool:
+        """Add the keys of intact batches. Stop and return False at a batch whose keys do not fit.
 
         The first batch that has keys always fits.
 
         Raises:
-            CorruptBatchError: the batch is damaged.
             OSError: there is not enough memory.
         """
-        if header.next_offset <= self.start_offset:
-            return True  # An earlier pass has already handled this batch.
-        check_crc(buffer, position, header)
-        # Aborted records do not supersede others.
-        if not header.is_control and self.transactions.counts(header):
-            try:
-                found = keyed_records(buffer, position, header)
-            except CorruptBatchError:
-                # A batch with invalid records is kept whole; see `_compact_batch`.
-                found = {}
-            if found and not self._put(found, header):
-                return False
-        self.end_offset = header.next_offset
+        batch = BatchCursor(chunk)
+        while batch.advance():
+            if batch.next_offset <= self.start_offset:
+                continue  # An earlier pass has already handled this batch.
+            # Aborted records do not supersede others.
+            if not batch.is_control and self.transactions.counts(batch):
+                try:
+                    found = keyed_records(chunk, batch.position, batch.header())
+                except CorruptBatchError:
+                    # A batch with invalid records is kept whole; see `_compact_batch`.
+                    found = {}
+                if found and not self._put(found, batch):
+                    return False
+            self.end_offset = batch.next_offset
         return True
 
-    def _put(self, found: dict[bytes, int], header: BatchHeader) -> bool:
+    def _put(self, found: dict[bytes, int], batch: BatchCursor) -> bool:
         count, key_bytes = len(found), sum(map(len, found))
         if self._last is None:
             size = max(self._table_bytes, KeyTable.size_for(count, key_bytes))
-            self._last = KeyTable(size, max(self._records_max, count), header.base_offset)
-        if not self._last.has_room(count, key_bytes, header.last_offset):
+            self._last = KeyTable(size, max(self._records_max, count), batch.base_offset)
+        if not self._last.has_room(count, key_bytes, batch.last_offset):
             return False
         self._last.put_all(found)
         return True
@@ -212,17 +212,6 @@ class Rules(NamedTuple):
         set_at_ms = self.jumps.undo(horizon_ms - self.delete_retention_ms)
         return self.now_ms >= horizon_ms and self.expiry_ms >= set_at_ms + self.delete_retention_ms
 
-    def need(self, header: BatchHeader) -> bool:
-        """Whether the batch has to be kept even if all of its records are removed."""
-        if header.base_offset in self.epoch_starts:
-            return True
-        if header.is_control:
-            return self.marked_epochs.get(header.producer_id) == header.producer_epoch
-        return (
-            header.has_producer_id
-            and self.producer_ends.get(header.producer_id) == header.last_offset
-        )
-
 
 class Compacted(NamedTuple):
     """The batches that remain of a chunk, and whether compaction has changed any of them."""
@@ -232,71 +221,74 @@ class Compacted(NamedTuple):
 
 
 def compact(chunk: Buffer, keys: KeyMap, rules: Rules, *, ends_segment: bool) -> Compacted:
-    """Compact the whole batches in ``chunk``, and return what remains of them.
+    """Compact the whole, intact batches in ``chunk``, and return what remains of them.
 
     ``ends_segment`` is true if the chunk's last batch will be the last of the new segment. That
     batch is kept even if all its records are removed, because the new segment has to cover the
     whole offset range of the segments that it replaces (see ``load.finish_swaps``).
 
     Raises:
-        CorruptBatchError: a batch is damaged.
+        CorruptBatchError: a transaction marker cannot be read.
     """
     kept: list[Buffer] = []
     changed = False
     transactions = keys.transactions
-    for position, header in iter_batches(chunk):
-        # A rewritten batch gets a new checksum, which would hide any damage. And a damaged header
-        # could have a batch removed, or end another batch's transaction.
-        check_crc(chunk, position, header)
-        end = position + header.size
-        batch: Buffer | None = memoryview(chunk)[position:end]
-        if header.last_offset < keys.end_offset:
-            stays = (ends_segment and end == len(chunk)) or rules.need(header)
-            if not header.is_control:
-                transactions.on_batch(header)
-                batch = _compact_batch(chunk, position, header, keys, rules, keep_empty=stays)
-            elif header.has_producer_id:
-                batch = _compact_marker(chunk, position, header, keys, rules, stays=stays)
-                if batch is None:
-                    transactions.removed.add(header.base_offset)
-        if batch is not None:
-            kept.append(batch)
-        changed |= not isinstance(batch, memoryview)
+    batch = BatchCursor(chunk)
+    while batch.advance():
+        stays = (ends_segment and batch.end == len(chunk)) or _is_needed(batch, rules)
+        left: Buffer | None
+        if batch.last_offset >= keys.end_offset or (batch.is_control and batch.producer_id < 0):
+            left = batch.view()
+        elif batch.is_control:
+            left = _compact_marker(batch, keys, rules, stays=stays)
+            if left is None:
+                transactions.removed.add(batch.base_offset)
+        else:
+            transactions.on_batch(batch)
+            left = _compact_batch(batch, keys, rules, keep_empty=stays)
+        if left is not None:
+            kept.append(left)
+        changed |= not isinstance(left, memoryview)
     return Compacted(kept, changed)
 
 
+def _is_needed(batch: BatchCursor, rules: Rules) -> bool:
+    """Whether the batch has to be kept even if all of its records are removed."""
+    if batch.base_offset in rules.epoch_starts:
+        return True
+    if batch.is_control:
+        return rules.marked_epochs.get(batch.producer_id) == batch.header().producer_epoch
+    return (
+        batch.producer_id >= 0 and rules.producer_ends.get(batch.producer_id) == batch.last_offset
+    )
+
+
 def _compact_batch(
-    chunk: Buffer,
-    position: int,
-    header: BatchHeader,
-    keys: KeyMap,
-    rules: Rules,
-    *,
-    keep_empty: bool,
+    batch: BatchCursor, keys: KeyMap, rules: Rules, *, keep_empty: bool
 ) -> Buffer | None:
     """Return what remains of the batch after compaction.
 
-    The result is None if nothing remains, a view of ``chunk`` if the batch is unchanged, and a new
+    The result is None if nothing remains, a view of the batch if it is unchanged, and a new
     batch otherwise.
     """
     # If the batch is in the dirty part, its tombstones take effect for the first time in this pass.
-    is_dirty = header.last_offset >= keys.start_offset
+    is_dirty = batch.last_offset >= keys.start_offset
     # Tombstones take effect only if their batch is known to be committed. Tombstones that have not
     # taken effect must not expire, or they could disappear while the older records of their keys
     # remain.
-    counts = keys.transactions.counts(header)
-    expired = counts and _has_expired(header, keys, rules)
+    counts = keys.transactions.counts(batch)
+    expired = counts and _has_expired(batch, keys, rules)
     horizon_ms = rules.horizon_ms if counts else None
-    is_aborted = not counts and keys.transactions.is_aborted(header)
+    is_aborted = not counts and keys.transactions.is_aborted(batch)
     keep: Keep = (lambda *_: False) if is_aborted else keys.survivors(keep_tombstones=not expired)
-    whole = memoryview(chunk)[position : position + header.size]
-    if not header.record_count:
+    whole = batch.view()
+    if not batch.record_count:
         return whole if keep_empty else None
     try:
         return retain_records(
-            chunk,
-            position,
-            header,
+            whole,
+            0,
+            batch.header(),
             keep,
             delete_horizon_ms=horizon_ms,
             renews_horizon=is_dirty,
@@ -308,54 +300,48 @@ def _compact_batch(
         return whole
 
 
-def _has_expired(header: BatchHeader, keys: KeyMap, rules: Rules) -> bool:
+def _has_expired(batch: BatchCursor, keys: KeyMap, rules: Rules) -> bool:
     """Whether the delete horizon has passed.
 
     If a batch has a delete horizon, the horizon is stored in the batch's base timestamp field.
     """
     return (
-        header.has_delete_horizon
-        and rules.has_passed(header.base_timestamp)
+        batch.has_delete_horizon
+        and rules.has_passed(batch.base_timestamp)
         # A tombstone in the dirty part never counts as expired. This pass is the first to apply the
         # tombstone, so the delete horizon starts anew.
-        and header.last_offset < keys.start_offset
+        and batch.last_offset < keys.start_offset
         and rules.all_in_sync
     )
 
 
 def _compact_marker(
-    chunk: Buffer,
-    position: int,
-    header: BatchHeader,
-    keys: KeyMap,
-    rules: Rules,
-    *,
-    stays: bool,
+    batch: BatchCursor, keys: KeyMap, rules: Rules, *, stays: bool
 ) -> Buffer | None:
     """Return what remains of a transaction marker after compaction.
 
     A marker is kept for some time after the last record of its transaction has been removed,
     because a consumer that has read one of the records must be able to learn the outcome.
     """
-    whole = memoryview(chunk)[position : position + header.size]
-    is_dirty = header.last_offset >= keys.start_offset
-    is_left = keys.transactions.end(header)
-    if header.base_offset < keys.transactions.known_from:
+    whole = batch.view()
+    is_dirty = batch.last_offset >= keys.start_offset
+    is_left = keys.transactions.end(batch)
+    if batch.base_offset < keys.transactions.known_from:
         return whole
     if is_left:
         # A delete horizon in the dirty part was set by another broker and then replicated here. So
         # this replica sets a new horizon of its own.
-        renews = is_dirty and header.has_delete_horizon
-    elif header.has_delete_horizon and not is_dirty:
-        return None if _has_expired(header, keys, rules) and not stays else whole
+        renews = is_dirty and batch.has_delete_horizon
+    elif batch.has_delete_horizon and not is_dirty:
+        return None if _has_expired(batch, keys, rules) and not stays else whole
     else:
         renews = True
     if not renews or rules.horizon_ms is None:
         return whole
     return retain_records(
-        chunk,
-        position,
-        header,
+        whole,
+        0,
+        batch.header(),
         lambda *_: True,
         delete_horizon_ms=rules.horizon_ms,
         renews_horizon=True,

@@ -33,8 +33,8 @@ from pegel_broker.log.stats import LogStats
 _log = logging.getLogger("pegel.broker")
 
 # The event loop looks at every batch that it reads from the page cache, and this many bytes of the
-# smallest batches take about 15 ms. Further reads wait for a later turn. A thread would not help,
-# because it would compete with the loop for the interpreter.
+# smallest batches take the interpreter about 15 ms. Further reads wait for a later turn. A thread
+# would not help, because it would compete with the loop for the interpreter.
 READ_BYTES_PER_TURN = 512 << 10
 
 T = TypeVar("T")
@@ -50,7 +50,7 @@ CROWDED_BYTES = 16 << 20
 # followers and consumers that read at the log end. A client may have five requests of a megabyte in
 # flight. With a smaller cache, followers would have to read those batches back from the file.
 TAIL_CACHE_BYTES = 8 << 20
-# This many bytes are added to the size of each cached batch, to account for its Python objects. In
+# This many bytes are added to the size of each cached run, to account for its Python objects. In
 # memory, a small batch takes several times its encoded size.
 CACHED_BATCH_BYTES = 512
 # If a write is within these limits, needs no sync and finds the write queue idle, the event loop
@@ -127,9 +127,9 @@ class WritableLog:
         raise NotImplementedError
 
     def drop_cached(self, base_offset: int) -> bool:
-        """Drop the oldest batch from memory if it starts at ``base_offset``.
+        """Drop the oldest run of batches from memory if it starts at ``base_offset``.
 
-        Returns False if the batch has to stay because it is not written yet.
+        Returns False if the run has to stay because it is not written yet.
         """
         raise NotImplementedError
 
@@ -336,9 +336,9 @@ class LogDirectory:
             )
 
     def accept(self, log: WritableLog, base_offset: int, size: int, memory: int) -> None:
-        """Schedule a batch to be written.
+        """Schedule a run of batches to be written.
 
-        ``log`` keeps the batch in memory until ``drop_cached`` is called. The oldest batch is
+        ``log`` keeps the run in memory until ``drop_cached`` is called. The oldest run is
         dropped first. ``memory`` is the number of bytes that cannot be freed until then.
         """
         self._cached.append((log, base_offset, memory))

@@ -40,6 +40,7 @@ class ReadHandles:
         """Close the segment's reader after the reads that are already queued."""
         if self._readers.pop(segment, 0) is None and segment.reader is not None:
             file, segment.reader = segment.reader, None
+            segment.sample, segment.sampled_size = b"", 0
             self.close_file(file)
 
     @property

@@ -24,6 +24,7 @@ from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index_lookup import (
     indexed_position,
 )
@@ -93,9 +94,9 @@ def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgres
         if not segment.size:
             continue
 
-        def on_batch(at: int, header: BatchHeader, segment: Segment = segment) -> None:
-            check_epoch_order(segment, at, header, epochs.latest)
-            epochs.assign(header.partition_leader_epoch, header.base_offset)
+        def on_batch(batch: BatchCursor, segment: Segment = segment) -> None:
+            check_epoch_order(segment, batch, epochs.latest)
+            epochs.assign(batch.leader_epoch, batch.base_offset)
 
         file = disk.open(segment.path())
         try:
@@ -115,16 +116,16 @@ def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgres
     return epochs
 
 
-def check_epoch_order(segment: Segment, at: int, header: BatchHeader, newest: int) -> None:
+def check_epoch_order(segment: Segment, batch: BatchCursor, newest: int) -> None:
     """Raise CorruptLogError if the batch's leader epoch is lower than ``newest``.
 
     This check is needed because no checksum covers a batch's epoch.
     """
-    if header.partition_leader_epoch < newest:
+    if batch.leader_epoch < newest:
         raise CorruptLogError(
             segment.path(),
-            at,
-            f"a batch of leader epoch {header.partition_leader_epoch} follows one of {newest}",
+            batch.position,
+            f"a batch of leader epoch {batch.leader_epoch} follows one of {newest}",
         )
 
 

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
+from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
     COMPACTED_FILE,
@@ -39,6 +39,7 @@ from pegel_broker.log.producers.producer_state import ProducerTable
 from pegel_broker.log.producers.replay import ProducerReplay
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import SegmentIndex
 from pegel_broker.log.segments.indexing import index_rest, resume, saved_index
 from pegel_broker.log.segments.segment import (
@@ -463,14 +464,14 @@ class _Loader:
             not options.clean and following.base_offset > options.recovery_point
         )
 
-        def on_batch(at: int, header: BatchHeader) -> None:
+        def on_batch(batch: BatchCursor) -> None:
             nonlocal newest
-            if header.partition_leader_epoch != newest:
-                check_epoch_order(segment, at, header, newest)
-                newest = header.partition_leader_epoch
+            if batch.leader_epoch != newest:
+                check_epoch_order(segment, batch, newest)
+                newest = batch.leader_epoch
                 if is_tail or newest > epochs.latest:
-                    epochs.assign(newest, header.base_offset)
-            replay.take(segment, read, at, header)
+                    epochs.assign(newest, batch.base_offset)
+            replay.take(segment, read, batch)
 
         end = index_rest(
             segment,

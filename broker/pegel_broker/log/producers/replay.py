@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
@@ -13,6 +14,7 @@ from pegel_broker.log.producers.producer_state import ProducerTable
 from pegel_broker.log.producers.snapshot import EMPTY_SNAPSHOT, Snapshot, SnapshotError
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index_lookup import (
     indexed_byte,
     indexed_position,
@@ -36,7 +38,7 @@ REFILL_BYTES = 512 << 10
 PACK_AFTER = 20_000
 PRODUCERS_PER_BATCH = 50
 
-OnBatch = Callable[[Segment, recovery.Reader, int, BatchHeader], None]
+OnBatch = Callable[[Segment, recovery.Reader, BatchCursor], None]
 
 
 class ProducerReplay:
@@ -98,25 +100,25 @@ class ProducerReplay:
             self.unusable.append(self.snapshots.pop())
         return EMPTY_SNAPSHOT
 
-    def take(self, segment: Segment, read: recovery.Reader, at: int, header: BatchHeader) -> None:
-        """Apply the batch at byte ``at`` to the producer state.
+    def take(self, segment: Segment, read: recovery.Reader, batch: BatchCursor) -> None:
+        """Apply the batch to the producer state.
 
         All earlier batches must have been applied. A batch that was already applied is ignored.
 
         Raises:
             CorruptLogError: the batch is an unreadable marker, which must not be skipped.
         """
-        offset = header.base_offset
+        offset, at = batch.base_offset, batch.position
         if offset < self._next_offset:
             return
-        self._next_offset = offset + header.last_offset_delta + 1
-        self.cost += header.batch_length + recovery.BATCH_COST
-        if header.producer_id < 0:
+        self._next_offset = batch.next_offset
+        self.cost += batch.size + recovery.BATCH_COST
+        if batch.producer_id < 0:
             return
-        table = self._table
-        if header.is_control:
+        table, header = self._table, batch.header()
+        if batch.is_control:
             try:
-                marker = read_marker(read(at, header.size)) if header.record_count else None
+                marker = read_marker(read(at, batch.size)) if batch.record_count else None
             except CorruptBatchError as error:
                 raise CorruptLogError(segment.path(), at, str(error)) from None
             aborted = table.end_transaction(header, marker, offset)
@@ -191,8 +193,8 @@ class ProducerReplay:
             position = indexed_byte(self._disk, segment, position)
         headers: dict[int, list[BatchHeader]] = {}
 
-        def collect(_: Segment, _read: recovery.Reader, _at: int, header: BatchHeader) -> None:
-            headers.setdefault(header.producer_id, []).append(header)
+        def collect(_: Segment, _read: recovery.Reader, batch: BatchCursor) -> None:
+            headers.setdefault(batch.producer_id, []).append(batch.header())
 
         self._scan(segment, max(position, 0), self.start, collect)
         for producer_id, of_one in headers.items():
@@ -213,7 +215,7 @@ class ProducerReplay:
                 segment.size,
                 position,
                 first.base_offset,
-                lambda at, header: take(segment, read, at, header),
+                partial(take, segment, read),
                 gaps=True,
                 checksums=False,
                 end_offset=end_offset,

@@ -2,30 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import NamedTuple
+from functools import partial
 
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.segments.batch_check import BatchCheck
-from pegel_broker.log.segments.reading import FileRead, MisreadError, Reader
+from pegel_broker.log.segments.index_lookup import indexed_before
+from pegel_broker.log.segments.reading import (
+    FileRead,
+    MisreadError,
+    Reader,
+    Wanted,
+    find_batches,
+    read_batches,
+)
 from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.state import LogState
 
-# Either ``read_batches`` or ``find_batches``.
-Pick = Callable[..., FileRead]
+# The batches of a response stay in their file until they are sent, unless they have at most this
+# many bytes.
+_SMALL_BYTES = 24 << 10
 _SKIPPED_AT_ONCE = 1 << 20
-
-
-class Wanted(NamedTuple):
-    """The arguments of ``read_batches``, apart from the file and the position."""
-
-    offset: int
-    limit_offset: int
-    max_bytes: int
-    min_one: bool
-    end: int
-    end_offset: int
-    slack: int
 
 
 class CheckedRead:
@@ -42,9 +38,10 @@ class CheckedRead:
         self._start = state.log_start_offset
         self._serves_prefix = state.is_damage_lasting
 
-    def run(self, pick: Pick, read: Reader, position: int) -> FileRead:
+    def run(self, read: Reader, position: int, window: int | None) -> FileRead:
         """Find the wanted batches from ``position`` on, and check the ones that were read.
 
+        With a ``window``, the batches are only found; see ``find_batches``.
         If no other replica will take over, the read returns the batches before the damage.
 
         Raises:
@@ -52,11 +49,11 @@ class CheckedRead:
             WouldBlockError: from ``read``.
         """
         try:
-            return self._run(pick, read, position, self.wanted)
+            return self._run(read, position, window, self.wanted)
         except CorruptLogError as error:
             if self._serves_prefix and error.position > position:
                 wanted = self.wanted._replace(end=error.position)
-                found = self._run(pick, read, position, wanted)
+                found = self._run(read, position, window, wanted)
                 if found.result.size:
                     return found
             raise
@@ -66,16 +63,25 @@ class CheckedRead:
         result, end = found
         return self._check(range(end - result.size, end), result.first_offset)
 
-    def _run(self, pick: Pick, read: Reader, position: int, wanted: Wanted) -> FileRead:
+    def _run(self, read: Reader, position: int, window: int | None, wanted: Wanted) -> FileRead:
         try:
-            found = pick(read, position, **wanted._asdict())
+            if window is None:
+                found = read_batches(read, position, wanted, self._check)
+            else:
+                found = self._find(read, position, window, wanted)
         except MisreadError as error:
             raise CorruptLogError(self._path, error.position, error.problem) from None
         result, end = found
         reached = result.first_offset if result.size else result.next_offset
         if reached > wanted.offset or end - result.size >= wanted.end:
             self._check_gap(read, range(position, min(end - result.size, wanted.end)))
-        for records in result.records:
+        return found
+
+    def _find(self, read: Reader, position: int, window: int, wanted: Wanted) -> FileRead:
+        found = find_batches(read, position, wanted, window, partial(indexed_before, self.segment))
+        if found.result.size > _SMALL_BYTES:
+            found.result.records = []  # A fetch would hold a window for each partition.
+        for records in found.result.records:
             self.check_of(found).feed(records)
         return found
 

@@ -9,21 +9,20 @@ from functools import partial
 from pegel.runtime.disk import Buffer, File
 from pegel.runtime.turn_budget import TurnBudget
 from pegel_broker.log.errors import CorruptLogError
-from pegel_broker.log.read.checked_read import CheckedRead, Wanted
+from pegel_broker.log.read.checked_read import CheckedRead
 from pegel_broker.log.read.file_slice import FileSlice
 from pegel_broker.log.read.read_queue import ReadQueue
 from pegel_broker.log.results import ReadResult
-from pegel_broker.log.segments.index import find_indexed_byte, find_position
 from pegel_broker.log.segments.index_lookup import (
     indexed_position,
     position_in_memory,
+    sample_index,
 )
 from pegel_broker.log.segments.reading import (
     FileRead,
     Reader,
+    Wanted,
     WouldBlockError,
-    find_batches,
-    read_batches,
 )
 from pegel_broker.log.segments.segment import Segment, open_segment
 from pegel_broker.log.state import LogState
@@ -36,6 +35,8 @@ _UNKNOWN = -1
 # they are sent.
 _WINDOW_BYTES = 16 << 10
 _DEVICE_WINDOW_BYTES = 1 << 20
+# A shorter response is not worth reading the segment's index for.
+_SAMPLED_FROM_BYTES = 256 << 10
 # A read of a few bytes takes as long as looking through this many.
 _LEAST_COUNTED_BYTES = 2 << 10
 
@@ -93,9 +94,10 @@ class FileReader:
         position, slack = self._start(segment, offset)
         wanted = Wanted(offset, limit_offset, max_bytes, min_one, end, end_offset, slack)
         checked = CheckedRead(self._state, segment, wanted)
-        found = self._read_cached(checked, position, to_send=to_send)
+        samples = to_send and _needs_sample(segment, position, wanted)
+        found = None if samples else self._read_cached(checked, position, to_send=to_send)
         if found is None:
-            queued = self._read_blocking(checked, position, to_send=to_send)
+            queued = self._read_blocking(checked, position, to_send=to_send, samples=samples)
             return asyncio.ensure_future(_read_on(queued, partial(read_from, gap_end)))
         return self._result(checked, found) or read_from(gap_end)
 
@@ -103,55 +105,52 @@ class FileReader:
         self, checked: CheckedRead, position: int, *, to_send: bool
     ) -> FileRead | None:
         """Read from the page cache. Return None if the read would block."""
-        segment, wanted = checked.segment, checked.wanted
+        segment = checked.segment
         if segment.reader is None or position == _UNKNOWN:
             return None
-        pick = read_batches
-        if to_send:
-            pick = partial(find_batches, window=_WINDOW_BYTES)
-            # The index can be used to skip batches only if the log has no gaps. With gaps, only a
-            # batch's header says where the batch ends.
-            if not self._state.has_gaps:
-                pick = partial(pick, known=_indexed(segment, wanted.limit_offset))
         read = _nowait(segment.reader, self._reads.directory.read_budget)
         try:
-            return checked.run(pick, read, position)
+            return checked.run(read, position, _WINDOW_BYTES if to_send else None)
         except WouldBlockError:
             return None
         except CorruptLogError as damage:
             raise self._reads.damaged(damage) from None
 
     def _read_blocking(
-        self, checked: CheckedRead, position: int, *, to_send: bool
+        self, checked: CheckedRead, position: int, *, to_send: bool, samples: bool
     ) -> asyncio.Future[ReadResult | None]:
-        """Do the read in the read queue. The future's value is what ``_result`` returns."""
+        """Do the read in the read queue. The future's value is what ``_result`` returns.
+
+        With ``samples``, the segment also gets a new sample of its index, for the next reads.
+        """
         state, directory = self._state, self._reads.directory
         disk, segment, wanted = directory.disk, checked.segment, checked.wanted
-        pick = partial(find_batches, window=_DEVICE_WINDOW_BYTES) if to_send else read_batches
+        window = _DEVICE_WINDOW_BYTES if to_send else None
 
-        def read() -> tuple[FileRead, File | None]:
+        def read() -> tuple[FileRead, File | None, bytes]:
             at, file, opened = position, segment.reader, None
             if file is None:
                 file = opened = open_segment(disk, segment)
             try:
                 if at == _UNKNOWN:
                     at = indexed_position(disk, segment, wanted.offset)
-                return checked.run(pick, file.read, at), opened
+                sample = sample_index(disk, segment, wanted.end) if samples else b""
+                return checked.run(file.read, at, window), opened, sample
             except BaseException:
                 if opened is not None:
                     opened.close()
                 raise
 
-        def finish(outcome: tuple[FileRead, File | None]) -> ReadResult | None:
-            found, opened = outcome
+        def finish(outcome: tuple[FileRead, File | None, bytes]) -> ReadResult | None:
+            found, opened, sample = outcome
             if opened is not None:
                 is_cut = state.truncation is not None
                 if state.deleted or is_cut or not state.segments.has(segment):
                     directory.handles.close_file(opened)
                 else:
                     directory.handles.keep_reader(segment, opened)
-            if to_send and segment.reader is not None and found.result.size > _WINDOW_BYTES:
-                found.result.records = []  # a fetch would hold a window for each partition
+            if samples and segment.reader is not None:
+                segment.sample, segment.sampled_size = sample, wanted.end
             return self._result(checked, found)
 
         return self._reads.run(read, finish)
@@ -209,16 +208,16 @@ async def _read_on(
     return found if isinstance(found, ReadResult) else await found
 
 
-def _indexed(segment: Segment, limit_offset: int) -> Callable[[int], int]:
-    """Return a function that tells ``find_batches`` how far it may skip, using the index.
+def _needs_sample(segment: Segment, position: int, wanted: Wanted) -> bool:
+    """Whether a long response begins where neither the index in memory nor the sample reaches.
 
-    Only the entries in memory are used, so nothing is skipped in a closed segment.
+    A single read does not pay for a sample, so the segment must be open from an earlier read.
     """
-    index = segment.index
-    if index is None:
-        return lambda _most: 0
-    below = find_position(index.offsets, limit_offset - 1 - segment.base_offset)
-    return lambda most: min(below, find_indexed_byte(index.offsets, most))
+    position = max(position, 0)
+    if segment.reader is None or position < segment.sampled_size:
+        return False
+    is_long = min(wanted.max_bytes, wanted.end - position) >= _SAMPLED_FROM_BYTES
+    return is_long and position_in_memory(segment, wanted.offset) is None
 
 
 def _nowait(file: File, budget: TurnBudget) -> Reader:

@@ -23,9 +23,40 @@ from pegel_broker.log.segments.index import (
     find_position,
     find_time,
     last_at_most,
+    last_entries_before,
 )
 from pegel_broker.log.segments.reading import MisreadError, Reader, find_batch_end
-from pegel_broker.log.segments.segment import Segment, open_batches
+from pegel_broker.log.segments.segment import Segment, open_batches, read_if_there
+
+# A sample of an offset index has an entry about every so many bytes of the segment, but not more
+# than so many entries. So all open segments of a directory together need at most 8 MiB.
+SAMPLE_INTERVAL_BYTES, SAMPLE_ENTRIES_MAX = 32 << 10, 4096
+
+
+def sample_index(disk: Disk, segment: Segment, size: int) -> bytes:
+    """Return evenly spaced entries of the offset index of a segment with ``size`` bytes.
+
+    They let a fetch find the end of its response without walking all batches before that end.
+    """
+    index = segment.index
+    entries = read_if_there(disk, segment.path(OFFSET_INDEX_SUFFIX)) or b""
+    if index is not None:
+        entries = entries[: index.unloaded_offsets] + bytes(index.offsets)
+    count = len(entries) // OFFSET_ENTRY.size
+    step = count // min(size // SAMPLE_INTERVAL_BYTES + 1, SAMPLE_ENTRIES_MAX) + 1
+    return memoryview(entries)[: count * OFFSET_ENTRY.size].cast("q")[::step].tobytes()
+
+
+def indexed_before(segment: Segment, position: int, offset: int) -> list[tuple[int, int]]:
+    """Search the entries in memory, and then the sample; see ``reading.Indexed``.
+
+    The last batch that begins before ``position`` may end after it, so two batches are returned.
+    """
+    index, base = segment.index, segment.base_offset
+    for entries in (b"" if index is None else index.offsets, segment.sample):
+        if found := last_entries_before(entries, position, offset - base):
+            return [(base + relative, at) for relative, at in found]
+    return []
 
 
 def position_in_memory(segment: Segment, offset: int) -> int | None:

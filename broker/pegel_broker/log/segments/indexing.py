@@ -9,11 +9,11 @@ import logging
 from collections.abc import Callable
 from typing import NamedTuple
 
-from pegel.protocol.record_batch.batch import BatchHeader
 from pegel.runtime.disk import Disk
 from pegel.runtime.log_events import Event
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.segments import recovery
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import (
     OFFSET_ENTRY,
     OFFSET_ENTRY_SIZE,
@@ -85,7 +85,7 @@ def index_rest(
     segment: Segment,
     read: recovery.Reader,
     resumed: Resumed,
-    on_batch: Callable[[int, BatchHeader], None],
+    on_batch: Callable[[BatchCursor], None],
     *,
     interval_bytes: int,
     gaps: bool,
@@ -98,9 +98,10 @@ def index_rest(
     index, base = segment.index, segment.base_offset
     assert index is not None
 
-    def add(at: int, header: BatchHeader) -> None:
-        on_batch(at, header)
-        index.add(header.last_offset - base, at, header.size, header.newest_ms, interval_bytes)
+    def add(batch: BatchCursor) -> None:
+        on_batch(batch)
+        relative = batch.last_offset - base
+        index.add(relative, batch.position, batch.size, batch.newest_ms, interval_bytes)
 
     end = recovery.scan_batches(read, segment.size, *resumed, add, gaps=gaps, checksums=checksums)
     segment.max_timestamp = index.max_timestamp

@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
-import struct
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
+from pegel.protocol.record_batch.batch import (
+    HEADER_SIZE,
+    LENGTH_OVERHEAD,
+    MAGIC,
+    read_header,
+)
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.examine import iter_times
 from pegel_broker.log.results import Buffer, ReadResult, TimestampOffset, nothing_before
+from pegel_broker.log.segments.batch_check import BatchCheck
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 
 Reader = Callable[[int, int], Buffer]
+# Takes a byte position and an offset. Returns the last offset and the position of a few indexed
+# batches that begin before the one and end before the other, the latest first.
+Indexed = Callable[[int, int], list[tuple[int, int]]]
 
-# The fields are the base offset, the length and the last offset delta of a batch.
-_PLACE = struct.Struct(">qi11xi")
 _TIME_CHUNK_BYTES = 64 << 10
-# ``find_batches`` stops after this many headers, which take about 25 ms. Even the smallest batches
-# fill the 1 MiB that clients fetch from a partition by default.
+# Without an index, ``find_batches`` stops after this many headers, which take the interpreter about
+# 25 ms. Even the smallest batches fill the 1 MiB that clients fetch from a partition by default.
 HEADERS_MAX = 16_384
 
 
@@ -45,179 +52,147 @@ class FileRead(NamedTuple):
     next_position: int
 
 
-def _place(chunk: Buffer, at: int, position: int) -> tuple[int, int, int]:
-    """Return a batch's base offset, the offset after the batch, and its size.
+class Wanted(NamedTuple):
+    """Which batches a read returns: from the one with ``offset`` up to ``limit_offset``.
 
-    Raises MisreadError if the header has impossible values.
+    Attributes:
+        min_one: whether the first batch may be larger than ``max_bytes``.
+        end: the byte position at which the segment ends.
+        end_offset: an offset above all of the segment's. No checksum covers a base offset, so
+            without this bound, damage there would look like a log that never reaches ``offset``.
+        slack: about how many bytes before the first wanted batch the search begins, at most.
     """
-    base, length, delta = _PLACE.unpack_from(chunk, at)
-    if length < HEADER_SIZE - 12 or delta < 0 or base < 0:
-        raise MisreadError(position + at, f"length {length}, base offset {base}, delta {delta}")
-    return base, base + delta + 1, length + 12
 
-
-def _read_header_at(read: Reader, position: int, size: int = HEADER_SIZE) -> Buffer:
-    """Read up to ``size`` bytes. Raises MisreadError if not even a whole header is there."""
-    data = read(position, size)
-    if len(data) < HEADER_SIZE:
-        raise MisreadError(position, f"{len(data)} bytes where a batch must be")
-    return data
+    offset: int
+    limit_offset: int
+    max_bytes: int
+    min_one: bool
+    end: int
+    end_offset: int
+    slack: int
 
 
 def read_batches(
-    read: Reader,
-    position: int,
-    end: int,
-    offset: int,
-    limit_offset: int,
-    max_bytes: int,
-    *,
-    min_one: bool,
-    slack: int,
-    end_offset: int,
+    read: Reader, position: int, wanted: Wanted, new_check: Callable[[range, int], BatchCheck]
 ) -> FileRead:
-    """Read whole batches, from the one that contains ``offset`` up to byte position ``end``.
+    """Read and check the wanted batches. The search begins with the batch at ``position``.
 
-    The search begins at ``position``. That is the start of the wanted batch, or of an earlier batch
-    at most about ``slack`` bytes before it.
+    ``new_check`` takes the byte positions of the batches to check, and their first offset.
 
-    ``end_offset`` is above every offset of the segment. It is used to detect damage to a batch's
-    base offset, because the checksum does not cover that field. Without this bound, such damage
-    would look like a log that never reaches ``offset``.
+    Raises:
+        MisreadError: the bytes are not batches.
+        CorruptLogError: a batch is damaged.
+        WouldBlockError: from ``read``.
+    """
+    batch = BatchCursor(b"", position)
+    nothing = _find_first(batch, read, wanted, wanted.max_bytes + wanted.slack)
+    if nothing is not None:
+        return nothing
+    start, first_offset, limit_offset = batch.position, batch.base_offset, wanted.limit_offset
+    stop = max(batch.end, min(start + wanted.max_bytes, wanted.end))
+    if not batch.is_whole:
+        batch.load(read(start, stop - start), start)
+    check = new_check(range(start, stop), first_offset)
+    while True:
+        check.take(batch)
+        end, next_offset = batch.end, batch.next_offset
+        if not batch.advance():
+            break
+        _check_place(batch, next_offset)
+        if not batch.is_whole or batch.end > stop or batch.next_offset > limit_offset:
+            break
+    records: list[Buffer] = [batch.between(start, end)]
+    return FileRead(ReadResult(records, end - start, first_offset, next_offset), end)
+
+
+def find_batches(
+    read: Reader, position: int, wanted: Wanted, window: int, indexed: Indexed
+) -> FileRead:
+    """Find where the wanted batches begin and end, for a caller that checks them as it sends them.
+
+    Only the headers at both ends are read, as far as ``indexed`` knows the batches in between. The
+    file is read ``window`` bytes at a time, or header by header if the batches are large. The
+    result has ``records`` only if all batches happen to be in the last window.
 
     Raises:
         MisreadError: the bytes are not batches.
         WouldBlockError: from ``read``.
     """
-    wanted = max_bytes + slack
-    while position < end:
-        chunk = read(position, min(max(wanted, HEADER_SIZE), end - position))
-        size = len(chunk)
-        at = 0
-        next_offset = -1
-        batch_size = 0
-        while size - at >= HEADER_SIZE:  # skip to the batch that contains the offset
-            previous_end = next_offset
-            base, next_offset, batch_size = _place(chunk, at, position)
-            if base < previous_end:
-                raise MisreadError(position + at, f"base offset {base} after {previous_end - 1}")
-            if next_offset > offset:
-                if next_offset > end_offset:
-                    raise MisreadError(position + at, f"offset {next_offset - 1} of {end_offset}")
-                break
-            at += batch_size
-        else:
-            if at == 0:
-                raise MisreadError(position, f"{size} bytes where a batch must be")
-            position += at
-            wanted = max_bytes + HEADER_SIZE
-            continue
-        if next_offset > limit_offset or (batch_size > max_bytes and not min_one):
-            return FileRead(nothing_before(base, offset, limit_offset), position + at)
-        if at + batch_size > size:
-            if position + at + batch_size > end:
-                raise MisreadError(
-                    position + at, f"a batch of {batch_size} bytes ends beyond the segment"
-                )
-            position += at
-            wanted = max(batch_size, max_bytes)
-            continue
-        return _gather(chunk, at, base, position, limit_offset, max_bytes)
-    return FileRead(ReadResult([], 0, offset, offset), end)
-
-
-def find_batches(
-    read: Reader,
-    position: int,
-    end: int,
-    offset: int,
-    limit_offset: int,
-    max_bytes: int,
-    *,
-    min_one: bool,
-    slack: int,
-    end_offset: int,
-    window: int,
-    known: Callable[[int], int] = lambda _most: 0,
-) -> FileRead:
-    """Like ``read_batches``, but reads only headers, for callers that just pass the batches on.
-
-    The file is read ``window`` bytes at a time, or header by header if the batches are large. The
-    result's ``records`` contain the batches only if they all happen to be in the last window. The
-    batches end at the result's ``next_position``.
-
-    ``known`` is a function that takes a byte position. It returns the position of a batch that
-    starts there or earlier and is below ``limit_offset``, or 0 if it knows no such batch. The
-    headers before that batch are skipped.
-    """
-    chunk: Buffer = b""
-    chunk_at = at = position
-    start, first_offset, next_offset = -1, offset, offset
-    size = headers = 0
-    has_skipped = False
-    while at < end:
-        if chunk_at + len(chunk) - at < HEADER_SIZE:
-            wanted = window + slack if size < window // 4 else HEADER_SIZE
-            chunk, chunk_at, slack = _read_header_at(read, at, min(wanted, end - at)), at, 0
-        base, following, size = _place(chunk, at - chunk_at, chunk_at)
-        if start >= 0:
-            if has_skipped:
-                next_offset, has_skipped = max(base, next_offset), False
-            if base < next_offset:
-                raise MisreadError(at, f"base offset {base} after {next_offset - 1}")
-            if following > limit_offset or at + size > min(end, start + max_bytes):
-                break
-            headers += 1
-            if headers >= HEADERS_MAX:
-                break
-        elif following > offset:
-            if following > end_offset:
-                raise MisreadError(at, f"offset {following - 1} of {end_offset}")
-            if following > limit_offset or (size > max_bytes and not min_one):
-                return FileRead(nothing_before(base, offset, limit_offset), at)
-            if at + size > end:
-                raise MisreadError(at, f"a batch of {size} bytes ends beyond the segment")
-            start, first_offset = at, base
-            next_offset = following
-            later = known(min(start + max_bytes, end - HEADER_SIZE))
-            if later > at + size:
-                at, has_skipped = later, True
-                continue
-        at += size
-        if start >= 0:
-            next_offset = following
-    if start < 0:
-        return FileRead(ReadResult([], 0, offset, offset), at)
-    records: list[Buffer] = []
-    if chunk_at <= start and at <= chunk_at + len(chunk):
-        records.append(memoryview(chunk)[start - chunk_at : at - chunk_at])
-    return FileRead(ReadResult(records, at - start, first_offset, next_offset), at)
-
-
-def _gather(
-    chunk: Buffer, start: int, first_offset: int, position: int, limit_offset: int, max_bytes: int
-) -> FileRead:
-    """Return the whole batches in ``chunk`` from byte ``start`` on, as far as the limits allow.
-
-    The first batch is included whatever its size.
-    """
-    at = start
-    next_offset = first_offset
-    size = len(chunk)
-    while size - at >= HEADER_SIZE:
-        base, following, batch_size = _place(chunk, at, position)
-        if base < next_offset:
-            raise MisreadError(position + at, f"base offset {base} after {next_offset - 1}")
+    batch = BatchCursor(b"", position)
+    nothing = _find_first(batch, read, wanted, window + wanted.slack)
+    if nothing is not None:
+        return nothing
+    start, first_offset, limit_offset = batch.position, batch.base_offset, wanted.limit_offset
+    stop = min(start + wanted.max_bytes, wanted.end)
+    end, next_offset = batch.end, batch.next_offset
+    for last_offset, at in indexed(stop - HEADER_SIZE, limit_offset):
+        # An index file has no checksum, so an entry counts only if its batch agrees with it.
         if (
-            at + batch_size > size
-            or following > limit_offset
-            or (at + batch_size - start > max_bytes and at > start)
+            end <= at <= stop - HEADER_SIZE
+            and next_offset <= last_offset < limit_offset
+            and _move_to(batch, read, at, HEADER_SIZE)
+            and batch.magic == MAGIC
+            and batch.last_offset == last_offset
+            and batch.end <= stop
         ):
+            end, next_offset = batch.end, batch.next_offset
             break
-        at += batch_size
-        next_offset = following
-    records = memoryview(chunk)[start:at]
-    return FileRead(ReadResult([records], at - start, first_offset, next_offset), position + at)
+    for _ in range(1, HEADERS_MAX):
+        if end >= wanted.end:
+            break
+        size = window if batch.size < window // 4 else HEADER_SIZE
+        _read_header(batch, read, end, min(size, wanted.end - end), next_offset)
+        if batch.end > stop or batch.next_offset > limit_offset:
+            break
+        end, next_offset = batch.end, batch.next_offset
+    records: list[Buffer] = [batch.between(start, end)] if batch.has(start, end) else []
+    return FileRead(ReadResult(records, end - start, first_offset, next_offset), end)
+
+
+def _find_first(batch: BatchCursor, read: Reader, wanted: Wanted, window: int) -> FileRead | None:
+    """Move to the first wanted batch. If there is none, return the empty result of the read."""
+    offset, end = wanted.offset, wanted.end
+    while batch.next_offset <= offset:
+        if batch.end >= end:
+            return FileRead(ReadResult([], 0, offset, offset), end)
+        size = min(max(window, HEADER_SIZE), end - batch.end)
+        _read_header(batch, read, batch.end, size, batch.next_offset)
+    if batch.next_offset > wanted.end_offset:
+        raise MisreadError(batch.position, f"offset {batch.last_offset} of {wanted.end_offset}")
+    is_too_large = batch.size > wanted.max_bytes and not wanted.min_one
+    if batch.next_offset > wanted.limit_offset or is_too_large:
+        nothing = nothing_before(batch.base_offset, offset, wanted.limit_offset)
+        return FileRead(nothing, batch.position)
+    if batch.end > end:
+        raise MisreadError(batch.position, f"a batch of {batch.size} bytes ends beyond the segment")
+    return None
+
+
+def _move_to(batch: BatchCursor, read: Reader, position: int, size: int) -> bool:
+    """Move the cursor. If its data lacks the header, first read ``size`` bytes from there."""
+    if batch.move_to(position):
+        return True
+    batch.load(read(position, size), position)
+    return batch.move_to(position)
+
+
+def _read_header(
+    batch: BatchCursor, read: Reader, position: int, size: int, next_offset: int = 0
+) -> None:
+    """Like ``_move_to``, where a batch must be. Raises MisreadError if there is none."""
+    if not _move_to(batch, read, position, size):
+        raise MisreadError(position, "the file ends where a batch must be")
+    _check_place(batch, next_offset)
+
+
+def _check_place(batch: BatchCursor, next_offset: int) -> None:
+    """Raise MisreadError if the header is impossible for a batch at or after ``next_offset``."""
+    base = batch.base_offset
+    if batch.size < HEADER_SIZE or not 0 <= base < batch.next_offset:
+        length, delta = batch.size - LENGTH_OVERHEAD, batch.last_offset - base
+        raise MisreadError(batch.position, f"length {length}, base offset {base}, delta {delta}")
+    if base < next_offset:
+        raise MisreadError(batch.position, f"base offset {base} after {next_offset - 1}")
 
 
 def find_timestamp(
@@ -227,61 +202,55 @@ def find_timestamp(
 
     If no such record is found within ``most_bytes`` bytes, returns the offset at which to continue.
     """
-    chunk: Buffer = b""
-    chunk_at = position
-    while end - position >= HEADER_SIZE:
-        at = position - chunk_at
-        if len(chunk) - at < HEADER_SIZE:
-            chunk = _read_header_at(read, position, min(_TIME_CHUNK_BYTES, end - position))
-            chunk_at, at = position, 0
-        _base, next_offset, size = _place(chunk, at, chunk_at)
-        if next_offset > start_offset and _may_hold(read_header(chunk, at), timestamp):
-            batch = chunk if at + size <= len(chunk) else read(position, size)
-            found = _find_in_batch(batch, at if batch is chunk else 0, timestamp, start_offset)
+    batch = BatchCursor(b"", position)
+    while end - batch.end >= HEADER_SIZE:
+        _read_header(batch, read, batch.end, min(_TIME_CHUNK_BYTES, end - batch.end))
+        if batch.next_offset <= start_offset:
+            continue
+        if _may_hold(batch, timestamp):
+            data = batch.view() if batch.is_whole else read(batch.position, batch.size)
+            found = _find_in_batch(data, timestamp, start_offset)
             if found is not None:
                 return found
-        position += size
-        if next_offset > start_offset:
-            # A large batch uses up only one chunk's worth of the byte limit, because only one chunk
-            # was read to get its header.
-            most_bytes -= min(size, _TIME_CHUNK_BYTES)
-            if most_bytes <= 0:
-                return next_offset
+        # A large batch uses up only one chunk's worth of the byte limit, because only one chunk was
+        # read to get its header.
+        most_bytes -= min(batch.size, _TIME_CHUNK_BYTES)
+        if most_bytes <= 0:
+            return batch.next_offset
     return None
 
 
 def find_timestamp_in(
-    batches: Sequence[Buffer], timestamp: int, start_offset: int
+    runs: Sequence[Buffer], timestamp: int, start_offset: int
 ) -> TimestampOffset | None:
-    """Like ``find_timestamp``, for batches in memory."""
-    for batch in batches:
-        header = read_header(batch)
-        if header.next_offset > start_offset and _may_hold(header, timestamp):
-            found = _find_in_batch(batch, 0, timestamp, start_offset)
-            if found is not None:
-                return found
+    """Like ``find_timestamp``, for runs of batches in memory."""
+    for run in runs:
+        batch = BatchCursor(run)
+        while batch.advance():
+            if batch.next_offset > start_offset and _may_hold(batch, timestamp):
+                found = _find_in_batch(batch.view(), timestamp, start_offset)
+                if found is not None:
+                    return found
     return None
 
 
-def _may_hold(header: BatchHeader, timestamp: int) -> bool:
+def _may_hold(batch: BatchCursor, timestamp: int) -> bool:
     """Whether the batch may have a record whose timestamp is at least ``timestamp``.
 
     If the header lacks the largest timestamp, the batch cannot be ruled out.
     """
-    if not header.record_count:
+    if not batch.record_count:
         return False
-    return header.max_timestamp >= timestamp or header.newest_ms != header.max_timestamp
+    return batch.max_timestamp >= timestamp or batch.newest_ms != batch.max_timestamp
 
 
-def _find_in_batch(
-    buffer: Buffer, position: int, timestamp: int, start_offset: int
-) -> TimestampOffset | None:
-    header = read_header(buffer, position)
+def _find_in_batch(buffer: Buffer, timestamp: int, start_offset: int) -> TimestampOffset | None:
+    header = read_header(buffer)
     if header.uses_log_append_time:
         first = max(header.base_offset, start_offset)
         return TimestampOffset(first, header.max_timestamp, header.partition_leader_epoch)
     try:
-        for offset, record_timestamp in iter_times(buffer, position):
+        for offset, record_timestamp in iter_times(buffer):
             if record_timestamp >= timestamp and offset >= start_offset:
                 return TimestampOffset(offset, record_timestamp, header.partition_leader_epoch)
     except CorruptBatchError:
@@ -302,37 +271,39 @@ def newest_in_file(
     enough. ``most`` is the maximum number of batches to look at. The function also returns the byte
     position at which it stopped.
     """
-    newest = -1
+    batch, newest = BatchCursor(b"", position), -1
     for _ in range(most):
-        if end - position < HEADER_SIZE:
+        if end - batch.end < HEADER_SIZE:
             break
-        head = _read_header_at(read, position)
-        _base, next_offset, size = _place(head, 0, position)
-        header = read_header(head)
-        if next_offset > start_offset and header.record_count:
-            if header.base_offset >= start_offset:
-                newest = max(newest, header.newest_ms)
-            else:
-                newest = max(newest, newest_in([read(position, size)], start_offset))
-        position += size
-    return newest, position
+        _read_header(batch, read, batch.end, HEADER_SIZE)
+        if batch.base_offset < start_offset < batch.next_offset:
+            batch.load(read(batch.position, batch.size), batch.position)
+        newest = max(newest, _newest_of(batch, start_offset))
+    return newest, batch.end
 
 
-def newest_in(batches: Sequence[Buffer], start_offset: int) -> int:
-    """Like ``newest_in_file``, for batches in memory."""
+def newest_in(runs: Sequence[Buffer], start_offset: int) -> int:
+    """Like ``newest_in_file``, for runs of batches in memory."""
     newest = -1
-    for batch in batches:
-        header = read_header(batch)
-        if not header.record_count:  # compaction has left only the header
-            continue
-        if header.base_offset >= start_offset:
-            newest = max(newest, header.newest_ms)
-        elif header.next_offset > start_offset:
-            try:
-                times = (time for offset, time in iter_times(batch) if offset >= start_offset)
-                newest = max(newest, max(times, default=-1))
-            except CorruptBatchError:
-                newest = max(newest, header.newest_ms)
+    for run in runs:
+        batch = BatchCursor(run)
+        while batch.advance():
+            newest = max(newest, _newest_of(batch, start_offset))
+    return newest
+
+
+def _newest_of(batch: BatchCursor, start_offset: int) -> int:
+    if batch.next_offset <= start_offset or not batch.record_count:
+        return -1
+    if batch.base_offset >= start_offset:
+        return batch.newest_ms
+    newest = -1
+    try:
+        for offset, timestamp in iter_times(batch.view()):
+            if offset >= start_offset:
+                newest = max(newest, timestamp)
+    except CorruptBatchError:
+        return batch.newest_ms
     return newest
 
 
@@ -341,9 +312,9 @@ def find_batch_end(read: Reader, position: int, end: int, offset: int) -> tuple[
 
     Returns ``(end, offset)`` if all batches before byte ``end`` are below ``offset``.
     """
-    while end - position >= HEADER_SIZE:
-        base, next_offset, size = _place(_read_header_at(read, position), 0, position)
-        if next_offset > offset:
-            return position, base
-        position += size
+    batch = BatchCursor(b"", position)
+    while end - batch.end >= HEADER_SIZE:
+        _read_header(batch, read, batch.end, HEADER_SIZE)
+        if batch.next_offset > offset:
+            return batch.position, batch.base_offset
     return end, offset

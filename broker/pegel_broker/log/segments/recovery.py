@@ -8,11 +8,13 @@ from typing import NamedTuple
 
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
+    LENGTH_OVERHEAD,
+    MAGIC,
     BatchHeader,
     check_batch,
-    read_header,
 )
 from pegel.protocol.record_batch.compression import CorruptBatchError
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import MAX_RELATIVE_OFFSET
 
 Buffer = bytes | bytearray | memoryview
@@ -52,7 +54,7 @@ def scan_batches(
     size: int,
     position: int,
     next_offset: int,
-    on_batch: Callable[[int, BatchHeader], None],
+    on_batch: Callable[[BatchCursor], None],
     *,
     gaps: bool = False,
     checksums: bool = True,
@@ -65,47 +67,42 @@ def scan_batches(
     checked. The scan ends before the first batch that begins at ``end_offset`` or later.
     """
     chunk_size = SCAN_CHUNK_BYTES if checksums else HEADER_SCAN_CHUNK_BYTES
-    chunk: Buffer = b""
-    start = position  # the position of the chunk
+    batch = BatchCursor(b"", position)
     while position < size:
-        at = position - start
-        if len(chunk) - at < HEADER_SIZE:
-            chunk, start, at = read(position, chunk_size), position, 0
-            if len(chunk) < HEADER_SIZE:
+        if not batch.advance():
+            batch.load(read(position, chunk_size), position)
+            if not batch.advance():
                 few = f"{size - position} bytes are too few for a header"
                 return ScanEnd(position, next_offset, few, cut_short=True)
-        header = read_header(chunk, at)
-        if header.base_offset >= end_offset:
+        if batch.base_offset >= end_offset:
             break
-        problem = _header_problem(header, next_offset, gaps)
-        cut_short = problem is None and header.size > size - position
+        problem = _header_problem(batch, next_offset, gaps)
+        cut_short = problem is None and batch.end > size
         if cut_short:
-            problem = f"a batch of {header.size} bytes, of which only {size - position} are here"
+            problem = f"a batch of {batch.size} bytes, of which only {size - position} are here"
         if problem is None and checksums:
-            if header.size > len(chunk) - at:
-                wanted = max(header.size, SCAN_CHUNK_BYTES)
-                chunk, start, at = read(position, wanted), position, 0
+            if not batch.is_whole:
+                batch.load(read(position, max(batch.size, SCAN_CHUNK_BYTES)), position)
             try:
-                check_batch(chunk, at, header)
+                batch.check()
             except CorruptBatchError as error:
                 problem = str(error)
         if problem is not None:
             return ScanEnd(position, next_offset, problem, cut_short)
-        on_batch(position, header)
-        position += header.size
-        next_offset = header.next_offset
+        on_batch(batch)
+        position, next_offset = batch.end, batch.next_offset
     return ScanEnd(position, next_offset, None)
 
 
-def _header_problem(header: BatchHeader, next_offset: int, gaps: bool) -> str | None:
-    if header.batch_length < HEADER_SIZE - 12:
-        return f"a batch cannot be {header.batch_length} bytes long"
-    if header.magic != 2:
-        return f"magic is {header.magic}, not 2"
-    if header.last_offset_delta < 0 or header.last_offset_delta > MAX_RELATIVE_OFFSET:
-        return f"last offset delta is {header.last_offset_delta}"
-    if header.base_offset != next_offset and (header.base_offset < next_offset or not gaps):
-        return f"base offset is {header.base_offset}, not {next_offset}"
+def _header_problem(batch: BatchCursor, next_offset: int, gaps: bool) -> str | None:
+    if batch.size < HEADER_SIZE:
+        return f"a batch cannot be {batch.size - LENGTH_OVERHEAD} bytes long"
+    if batch.magic != MAGIC:
+        return f"magic is {batch.magic}, not {MAGIC}"
+    if batch.next_offset <= batch.base_offset:
+        return f"last offset delta is {batch.last_offset - batch.base_offset}"
+    if batch.base_offset != next_offset and (batch.base_offset < next_offset or not gaps):
+        return f"base offset is {batch.base_offset}, not {next_offset}"
     return None
 
 
@@ -124,19 +121,18 @@ def find_valid_batch(read: Reader, size: int, position: int, next_offset: int) -
         chunk = bytes(read(position, SCAN_CHUNK_BYTES))
         if len(chunk) < HEADER_SIZE:
             break
+        batch = BatchCursor(chunk, position)
         for match in candidate.finditer(chunk, 0, len(chunk) - 1):
-            at = match.start()
-            if len(chunk) - at < HEADER_SIZE:
+            if not batch.move_to(position + match.start()):
                 break
-            header = read_header(chunk, at)
             if (
-                _header_problem(header, next_offset, True) is None
-                and header.size <= size - position - at
-                and header.base_offset - next_offset <= MAX_RELATIVE_OFFSET
+                _header_problem(batch, next_offset, True) is None
+                and batch.end <= size
+                and batch.base_offset - next_offset <= MAX_RELATIVE_OFFSET
             ):
-                budget -= header.size
-                if budget < 0 or _is_valid(read(position + at, header.size), header):
-                    return position + at
+                budget -= batch.size
+                if budget < 0 or _is_valid(read(batch.position, batch.size), batch.header()):
+                    return batch.position
         if len(chunk) < SCAN_CHUNK_BYTES:
             break
         position += len(chunk) - HEADER_SIZE + 1

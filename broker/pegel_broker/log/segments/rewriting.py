@@ -9,7 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from pegel.protocol.record_batch.batch import iter_batches, read_header, whole_batches_size
+from pegel.protocol.record_batch.batch import (
+    HEADER_SIZE,
+)
 from pegel.protocol.record_batch.compression import Buffer
 from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
@@ -21,6 +23,7 @@ from pegel_broker.log.checkpoint_files import (
     checksum_of,
 )
 from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import SegmentIndex
 from pegel_broker.log.segments.index_lookup import (
     indexed_position,
@@ -47,7 +50,7 @@ BURST_BYTES = 16 * 1024 * 1024
 
 
 class SegmentReader:
-    """Reads a segment in chunks of whole batches, starting at the batch with a given offset.
+    """Reads a segment in chunks of whole, intact batches, from the one with a given offset on.
 
     Reading stops at byte ``end``, where a batch must begin. The default is the end of the segment.
     ``next_base`` is the base offset of the following segment.
@@ -70,6 +73,7 @@ class SegmentReader:
         self._end = segment.size if end is None else end
         self._position = 0
         self.chunk_position = 0  # the position of the most recently read chunk
+        self.producer_ids: set[int] = set()  # the producers of that chunk's batches
         self._file: File | None = None
 
     @property
@@ -88,7 +92,7 @@ class SegmentReader:
         while True:
             left = self._end - self._position
             chunk = self._file.read(self._position, min(wanted, left))
-            size = whole_batches_size(chunk)
+            size = self._check(chunk)
             if size:
                 break
             if len(chunk) < wanted:
@@ -96,24 +100,33 @@ class SegmentReader:
             wanted *= 2
         self.chunk_position = self._position
         self._position += size
-        chunk = chunk[:size]
-        self._check_offsets(chunk)
-        return chunk
+        return chunk[:size]
 
-    def _check_offsets(self, chunk: bytes) -> None:
-        """Check the order of the base offsets, which no checksum covers.
+    def _check(self, chunk: bytes) -> int:
+        """Check the whole batches that ``chunk`` begins with, and return their size.
 
-        With a wrong offset, an old record could replace the newest one of its key.
+        A rewritten batch gets a new checksum, which would hide any damage. And with a wrong offset,
+        which no checksum covers, an old record could replace the newest one of its key.
         """
-        for at, header in iter_batches(chunk):
-            if header.base_offset < self._next_offset or header.next_offset > self._next_base:
+        batch, size = BatchCursor(chunk), 0
+        self.producer_ids = set()
+        while batch.advance() and batch.is_whole and batch.size >= HEADER_SIZE:
+            if batch.base_offset < self._next_offset or batch.next_offset > self._next_base:
                 raise CorruptLogError(
                     self.path,
-                    self.chunk_position + at,
-                    f"offsets {header.base_offset} to {header.last_offset} are not within "
+                    self._position + batch.position,
+                    f"offsets {batch.base_offset} to {batch.last_offset} are not within "
                     f"{self._next_offset} to {self._next_base - 1}",
                 )
-            self._next_offset = header.next_offset
+            if batch.checksum() != batch.crc:
+                raise CorruptLogError(
+                    self.path,
+                    self._position + batch.position,
+                    f"compaction: the checksum of the batch at offset {batch.base_offset} is wrong",
+                )
+            self.producer_ids.add(batch.producer_id)
+            self._next_offset, size = batch.next_offset, batch.end
+        return size
 
     def close(self) -> None:
         if self._file is not None:
@@ -152,26 +165,25 @@ class SegmentWriter:
         self.discard()
         self._file = self._disk.open(self.segment.path(LOG_SUFFIX + CLEANED_SUFFIX), create=True)
 
-    def add(self, batches: Sequence[Buffer]) -> None:
+    def add(self, runs: Sequence[Buffer]) -> None:
+        """Append runs of whole batches."""
         assert self._file is not None
-        if not batches:
+        if not runs:
             return
-        self._file.append(batches)
+        self._file.append(runs)
         segment = self.segment
-        for batch in batches:
-            header = read_header(batch)
-            relative = header.last_offset - segment.base_offset
-            self._index.add(relative, segment.size, len(batch), header.newest_ms, self._interval)
-            segment.size += len(batch)
+        for run in runs:
+            batch = BatchCursor(run, segment.size)
+            while batch.advance():
+                relative = batch.last_offset - segment.base_offset
+                self._index.add(
+                    relative, batch.position, batch.size, batch.newest_ms, self._interval
+                )
+            segment.size += len(run)
         segment.written = segment.size
         if segment.size - self._synced >= BURST_BYTES:
             self._file.sync()
             self._synced = segment.size
-
-    def copy(self, chunk: bytes) -> None:
-        """Add whole batches as they are."""
-        view = memoryview(chunk)
-        self.add([view[at : at + header.size] for at, header in iter_batches(chunk)])
 
     def finish(self, aborted: bytes | None = None) -> None:
         """Sync the new files, and keep the large old files open until ``close``.

@@ -67,6 +67,8 @@ class Segment:
         "jitter_ms",
         "max_timestamp",
         "reader",
+        "sample",
+        "sampled_size",
         "size",
         "writer",
         "written",
@@ -92,6 +94,10 @@ class Segment:
         self.jitter_ms = -1
         self.writer: File | None = None
         self.reader: File | None = None
+        # While ``reader`` is open: some entries of the offset index, and the size of the segment
+        # when they were read; see ``sample_index``.
+        self.sample = b""
+        self.sampled_size = 0
 
     def path(self, suffix: str = LOG_SUFFIX) -> str:
         return f"{self.folder}/{segment_name(self.base_offset, suffix)}"
@@ -101,6 +107,7 @@ class Segment:
         other = copy.copy(self)
         other.cut_at = _NOT_CUT
         other.writer = other.reader = None
+        other.sample, other.sampled_size = b"", 0
         if self.index is not None:
             other.index = self.index.copy()
         return other

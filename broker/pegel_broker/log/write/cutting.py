@@ -107,7 +107,7 @@ class Cut:
                 segment,
                 file.read,
                 resumed,
-                lambda _at, _header: None,
+                lambda _batch: None,
                 interval_bytes=self.index_interval_bytes,
                 gaps=True,
                 checksums=False,

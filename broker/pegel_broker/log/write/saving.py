@@ -149,8 +149,8 @@ class LogSaver:
         if len(segments.all) > 1 and saved < segments.all[-1].base_offset:
             self._checkpoints.saves.request(self)
 
-    def on_appended(self, size: int) -> None:
-        self._state.tail_cost = cost = self._state.tail_cost + size + BATCH_COST
+    def on_appended(self, size: int, batches: int) -> None:
+        self._state.tail_cost = cost = self._state.tail_cost + size + batches * BATCH_COST
         if cost >= self._due_at:
             self.consider()
 

@@ -95,23 +95,25 @@ class LogWriter(WritableLog):
 
     # --- appending ---
 
-    def append(self, segment: Segment, base_offset: int, batch: memoryview, size: int) -> None:
-        """Add a batch to the active segment.
+    def append(self, run: memoryview, batches: int, base_offset: int, next_offset: int) -> None:
+        """Add a run of so many batches to the active segment, and advance the log end offset.
 
-        Batches that are added in the same iteration of the event loop are written together.
+        Runs that are added in the same iteration of the event loop are written together.
         """
-        self.tail.append(base_offset, batch)
-        # A batch keeps its whole request in memory. That matters for the largest, which are mapped.
-        request = batch.obj
+        segment, size = self._segments.all[-1], len(run)
+        self.tail.append(base_offset, next_offset, run)
+        # A run keeps its whole request in memory. That matters for the largest, which are mapped.
+        request = run.obj
         memory = len(request) if type(request) is mmap else size
         self._directory.accept(self, base_offset, size, memory)
         pending = self._pending
         if pending and pending[-1][0] is segment:
-            pending[-1][1].append(batch)
+            pending[-1][1].append(run)
         else:
-            pending.append((segment, [batch]))
+            pending.append((segment, [run]))
         self._pending_bytes += size
-        self.saver.on_appended(size)
+        self._state.log_end_offset = next_offset
+        self.saver.on_appended(size, batches)
 
     def write_at_once(self) -> None:
         """Write pending appends on the event loop, provided that the write is quick.
@@ -224,16 +226,15 @@ class LogWriter(WritableLog):
             self._checkpoints.mark(RECOVERY_POINT_FILE)
 
     def drop_cached(self, base_offset: int) -> bool:
-        """Drop the oldest batch from memory if it starts at ``base_offset``.
+        """Drop the oldest run of batches from memory if it starts at ``base_offset``.
 
-        Returns False if the batch has to stay because it is not written yet.
+        Returns False if the run has to stay because it is not written yet.
         """
         tail, state = self.tail, self._state
         if tail.first_offset != base_offset:
-            # The batch is already gone, for example after a truncation or the deletion of the log.
+            # The run is already gone, for example after a truncation or the deletion of the log.
             return True
-        following = tail.second_offset
-        if (state.log_end_offset if following < 0 else following) > state.written_offset:
+        if tail.first_end > state.written_offset:
             return False
         tail.drop_first()
         return True

@@ -19,6 +19,8 @@ MAGIC: Final = 2
 HEADER_SIZE: Final = 61
 # Position of the magic byte, both in batches and in the older messages.
 MAGIC_AT: Final = 16
+# The checksum covers a batch from this byte on.
+CHECKSUM_FROM: Final = 21
 # What ``batch_length`` does not include: the base offset and itself.
 LENGTH_OVERHEAD: Final = 12
 # Lengths, attributes, deltas, a null key, a null value, no headers: one byte each.
@@ -28,7 +30,7 @@ NO_PRODUCER_ID: Final = -1
 NO_SEQUENCE: Final = -1
 NO_TIMESTAMP: Final = -1
 
-_HEADER: Final = struct.Struct(">qiibIhiqqqhii")
+HEADER: Final = struct.Struct(">qiibIhiqqqhii")
 _LENGTH: Final = struct.Struct(">i")
 _OFFSET: Final = struct.Struct(">q")
 _CRC: Final = struct.Struct(">I")
@@ -39,7 +41,7 @@ _CODEC_MASK: Final = 0x07
 _LOG_APPEND_TIME: Final = 0x08
 TRANSACTIONAL: Final = 0x10
 CONTROL: Final = 0x20
-_HAS_DELETE_HORIZON: Final = 0x40
+HAS_DELETE_HORIZON: Final = 0x40
 
 
 class BatchHeader(NamedTuple):
@@ -88,7 +90,7 @@ class BatchHeader(NamedTuple):
     @property
     def has_delete_horizon(self) -> bool:
         """Whether the base timestamp says when its tombstones can be deleted (KIP-534)."""
-        return bool(self.attributes & _HAS_DELETE_HORIZON)
+        return bool(self.attributes & HAS_DELETE_HORIZON)
 
     @property
     def uses_log_append_time(self) -> bool:
@@ -100,9 +102,7 @@ class BatchHeader(NamedTuple):
 
         The records of a batch have similar timestamps, and this way only the header has to be read.
         """
-        if self.attributes & (_LOG_APPEND_TIME | _HAS_DELETE_HORIZON):
-            return self.max_timestamp  # the base timestamp is not that of a record
-        return max(self.base_timestamp, self.max_timestamp)
+        return newest_timestamp(self.attributes, self.base_timestamp, self.max_timestamp)
 
     @property
     def has_producer_id(self) -> bool:
@@ -114,6 +114,13 @@ class BatchHeader(NamedTuple):
         if self.base_sequence == NO_SEQUENCE:
             return NO_SEQUENCE
         return (self.base_sequence + self.last_offset_delta) & MAX_SEQUENCE
+
+
+def newest_timestamp(attributes: int, base_timestamp: int, max_timestamp: int) -> int:
+    """Return ``BatchHeader.newest_ms`` for a header with these fields."""
+    if attributes & (_LOG_APPEND_TIME | HAS_DELETE_HORIZON):
+        return max_timestamp  # the base timestamp is not that of a record
+    return max(base_timestamp, max_timestamp)
 
 
 def corrupt(message: str) -> CorruptBatchError:
@@ -155,7 +162,7 @@ def read_header(buffer: Buffer, position: int = 0) -> BatchHeader:
     """
     if len(buffer) - position < HEADER_SIZE:
         raise corrupt(f"a batch header takes {HEADER_SIZE} bytes, {len(buffer) - position} left")
-    return tuple.__new__(BatchHeader, _HEADER.unpack_from(buffer, position))
+    return tuple.__new__(BatchHeader, HEADER.unpack_from(buffer, position))
 
 
 def iter_batches(buffer: Buffer, position: int = 0) -> Iterator[tuple[int, BatchHeader]]:
@@ -166,7 +173,7 @@ def iter_batches(buffer: Buffer, position: int = 0) -> Iterator[tuple[int, Batch
     """
     end = len(buffer)
     while end - position >= HEADER_SIZE:
-        header = tuple.__new__(BatchHeader, _HEADER.unpack_from(buffer, position))
+        header = tuple.__new__(BatchHeader, HEADER.unpack_from(buffer, position))
         if header.batch_length < HEADER_SIZE - LENGTH_OVERHEAD:
             raise corrupt(f"a batch of {header.batch_length} bytes at {position}")
         size = header.batch_length + LENGTH_OVERHEAD
@@ -189,7 +196,7 @@ def whole_batches_size(buffer: Buffer, position: int = 0) -> int:
 
 def compute_crc(buffer: Buffer, position: int, size: int) -> int:
     """CRC-32C of a batch of ``size`` bytes at ``position`` (from the attributes to its end)."""
-    return crc32c.crc32c(memoryview(buffer)[position + _ATTRIBUTES_AT : position + size])
+    return crc32c.crc32c(memoryview(buffer)[position + CHECKSUM_FROM : position + size])
 
 
 def check_crc(buffer: Buffer, position: int, header: BatchHeader) -> None:
@@ -220,20 +227,23 @@ def check_batch(
         raise corrupt(
             f"the batch is damaged: its checksum is {crc}, but its header says {header.crc}"
         )
-    codec = header.attributes & _CODEC_MASK
-    if codec and codec > Codec.ZSTD:
-        raise invalid(f"there is no compression codec {codec}")
-    if header.record_count < 0 or header.last_offset_delta < 0:
-        raise invalid("the count of records is negative")
-    if header.record_count > header.last_offset_delta + 1:
-        # Fewer records are valid: compaction removes some, but keeps the range of offsets.
-        raise invalid(
-            f"{header.record_count} records, but offsets for {header.last_offset_delta + 1}"
-        )
-    if not codec and header.record_count * MIN_RECORD_SIZE > size - HEADER_SIZE:
-        raise invalid(f"{header.record_count} records do not fit in {size} bytes")
+    check_counts(header.attributes, header.record_count, header.last_offset_delta, size)
     if client:
         _check_client_batch(header)
+
+
+def check_counts(attributes: int, record_count: int, last_offset_delta: int, size: int) -> None:
+    """Reject a batch whose number of records does not fit its codec, its offsets or its size."""
+    codec = attributes & _CODEC_MASK
+    if codec and codec > Codec.ZSTD:
+        raise invalid(f"there is no compression codec {codec}")
+    if record_count < 0 or last_offset_delta < 0:
+        raise invalid("the count of records is negative")
+    if record_count > last_offset_delta + 1:
+        # Fewer records are valid: compaction removes some, but keeps the range of offsets.
+        raise invalid(f"{record_count} records, but offsets for {last_offset_delta + 1}")
+    if not codec and record_count * MIN_RECORD_SIZE > size - HEADER_SIZE:
+        raise invalid(f"{record_count} records do not fit in {size} bytes")
 
 
 def _check_client_batch(header: BatchHeader) -> None:
@@ -268,7 +278,7 @@ def set_leader_epoch(buffer: bytearray | memoryview, position: int, epoch: int) 
 
 def write_header(buffer: bytearray | memoryview, position: int, header: BatchHeader) -> None:
     """Write ``header`` at ``position``, with a newly computed ``crc``."""
-    _HEADER.pack_into(buffer, position, *header)
+    HEADER.pack_into(buffer, position, *header)
     _CRC.pack_into(buffer, position + _CRC_AT, compute_crc(buffer, position, header.size))
 
 

@@ -3,8 +3,8 @@
 The header is written by the client. Its largest timestamp, record count and offsets determine how
 long a broker keeps the batch, how it finds it, and what it returns to consumers.
 
-This module is not compiled, and calls ``walk`` for a part of a batch at a time: compiled code holds
-the interpreter's lock until it returns, so it would make the event loop wait for a large batch.
+``walk`` gets a part of a batch at a time, and other threads may run in between. Compiled code holds
+the interpreter's lock, so the event loop would otherwise have to wait for a large batch.
 """
 
 from __future__ import annotations
@@ -90,6 +90,7 @@ def list_records(section: bytes, header: BatchHeader) -> Iterator[list[WalkedRec
     """The records of a batch, some at a time. Arguments and errors are those of ``examine``."""
     count, base_time, position = header.record_count, header.base_timestamp, 0
     for number in range(0, count, _LISTED_AT_ONCE):
+        let_other_threads_run()
         found: list[WalkedRecord] = []
         stop = min(count, number + _LISTED_AT_ONCE)
         try:

@@ -13,6 +13,7 @@ from typing import Final
 from crc32c import crc32c
 
 from pegel.protocol.record_batch.batch import (
+    CHECKSUM_FROM,
     HEADER_SIZE,
     LENGTH_OVERHEAD,
     MAGIC,
@@ -22,8 +23,6 @@ from pegel.protocol.record_batch.batch import (
 from pegel.protocol.record_batch.columns import RecordColumns
 from pegel.protocol.record_batch.records import read_records
 
-# The checksum covers a batch from its attributes on.
-_CHECKED_FROM: Final = 21
 _TRANSACTIONAL: Final = 0x10
 
 
@@ -62,7 +61,7 @@ def read_series(
             or not 0 < count <= most
             or count != header.last_offset_delta + 1
             or not position + HEADER_SIZE <= end <= len(data)
-            or crc32c(data[position + _CHECKED_FROM : end]) != header.crc
+            or crc32c(data[position + CHECKSUM_FROM : end]) != header.crc
         ):
             break
         before = len(columns.offsets)
