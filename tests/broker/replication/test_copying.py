@@ -94,15 +94,15 @@ async def following(epoch: int = 3, *, is_throttled: bool = False):
     await follower.logs.close()
 
 
-@pytest.mark.parametrize("limit", ["TAKEN_AT_ONCE", "THROTTLED_AT_ONCE"])
-async def test_a_large_response_is_appended_in_turns(limit, monkeypatch):
-    monkeypatch.setattr(copying, limit, 2)
-    monkeypatch.setattr(copying, "PARTITIONS_AT_ONCE", 2)
-    records, is_throttled = batches(6, 7, 8, 9), limit == "THROTTLED_AT_ONCE"
+@pytest.mark.parametrize("is_throttled", [False, True])
+async def test_a_large_response_is_appended_in_turns(is_throttled, monkeypatch):
+    monkeypatch.setattr(copying, "BATCHES_PER_TURN", 2)
+    monkeypatch.setattr(copying, "PARTITIONS_PER_TURN", 2)
+    records = batches(6, 7, 8, 9)
     async with following(is_throttled=is_throttled) as follower:
         assert follower.receive(records=records, high_watermark=10, after_others=2) == 3
         assert follower.log.log_end_offset == follower.partition.leader_high_watermark == 10
-        assert follower.copier.taken == follower.stats.received_bytes == len(records)
+        assert follower.copier.appended_bytes == follower.stats.received_bytes == len(records)
         assert (follower.copier.unwritten(), follower.copier.has_stored) == ([KEY], True)
         assert follower.is_fetched_next()
         assert [call.args for call in follower.told.mock_calls] == [

@@ -101,7 +101,7 @@ async def test_new_records_in_many_partitions_are_copied_in_parts(
 ) -> None:
     monkeypatch.setattr(follower_fetch, "READ_AT_ONCE", 4)
     monkeypatch.setattr(fetcher_session, "NAMED_MAX", 3)
-    monkeypatch.setattr(copying, "PARTITIONS_AT_ONCE", 2)
+    monkeypatch.setattr(copying, "PARTITIONS_PER_TURN", 2)
 
     async with Replicas(3) as replicas:
         replicas.create(1, 2, 3, partitions=MANY)

@@ -15,16 +15,12 @@ from pegel_broker.replication.follower import fetcher
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.throttle import (
     BUSY_ANSWERS,
-    LONGEST_REST,
+    PAUSE_MAX,
     PRESENCE_SECONDS,
     QUICKEST_WINDOW_SECONDS,
     REVIEW_SECONDS,
     SHARE_MAX,
     SHARE_MIN,
-    SLICE_BYTES_MAX,
-    SLICE_BYTES_MIN,
-    SLICE_SECONDS,
-    SLICE_SECONDS_BESIDE_CLIENTS,
     UNLIMITED,
     ClientActivity,
     RateLimit,
@@ -154,7 +150,7 @@ async def test_a_follower_pays_back_what_exceeded_its_limit(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """At one byte a second, and thousands per fetch, the next one is hours away."""
-    monkeypatch.setattr(fetcher, "REST_MAX", 0.001)
+    monkeypatch.setattr(fetcher, "QUOTA_WAIT_MAX", 0.001)
 
     async with Replicas(2) as replicas:
         replicas.create(1)
@@ -266,12 +262,9 @@ def test_without_a_limit_nothing_waits() -> None:
     assert limit.wait(0.0) == 0.0
 
 
-APPENDING = SLICE_SECONDS_BESIDE_CLIENTS / 2  # neither more nor less is to be asked for
-
-
 def rests(pace: ReassignmentPace, rounds: int, took: float, *, busy: bool = False) -> float:
     """The last pause after so many fetches beside clients."""
-    return [pace.rest(took, APPENDING, busy=busy, clients=True) for _ in range(rounds)][-1]
+    return [pace.pause_after(took, 0.0, busy=busy, clients=True) for _ in range(rounds)][-1]
 
 
 def test_brokers_that_receive_replicas_at_the_same_time_divide_the_rate() -> None:
@@ -282,7 +275,7 @@ def test_brokers_that_receive_replicas_at_the_same_time_divide_the_rate() -> Non
 
 def test_without_clients_a_move_never_pauses() -> None:
     pace = ReassignmentPace()
-    assert not any(pace.rest(0.1, APPENDING, busy=n % 2 > 0, clients=False) for n in range(100))
+    assert not any(pace.pause_after(0.1, 0.0, busy=n % 2 > 0, clients=False) for n in range(100))
 
 
 def test_beside_clients_a_move_works_only_part_of_the_time() -> None:
@@ -295,7 +288,7 @@ def test_a_move_slows_down_when_responses_take_longer_and_recovers() -> None:
     pace = ReassignmentPace()
     rests(pace, 100, 0.001)
     assert rests(pace, 10, 0.003, busy=True) == pytest.approx(0.003 * (1 / SHARE_MIN - 1))
-    assert rests(pace, 1, 10.0, busy=True) == LONGEST_REST
+    assert rests(pace, 1, 10.0, busy=True) == PAUSE_MAX
     assert rests(pace, 100, 0.001) == pytest.approx(0.001 * (1 / SHARE_MAX - 1))
 
 
@@ -360,20 +353,12 @@ def test_a_lag_that_grows_with_the_log_does_not_speed_up_a_move() -> None:
     assert rests(pace, 100, 0.001) == pytest.approx(0.001 * (1 / SHARE_MAX - 1))
 
 
-def test_a_fetch_requests_only_what_can_be_appended_in_time() -> None:
+@pytest.mark.parametrize(("round_trip", "pause"), [(0, 0.005), (0.002, 0.003), (0.02, 0)])
+def test_the_round_trip_counts_as_a_part_of_the_pause(round_trip: float, pause: float) -> None:
     pace = ReassignmentPace()
-
-    def ask(appending: float, times: int = 10, *, clients: bool = False) -> int:
-        for _ in range(times):
-            pace.rest(0.1, appending, busy=False, clients=clients)
-        return pace.slice_bytes
-
-    assert ask(0.0) == SLICE_BYTES_MAX
-    assert ask(2 * SLICE_SECONDS, 1) == SLICE_BYTES_MAX // 2
-    assert ask(2 * SLICE_SECONDS) == SLICE_BYTES_MIN
-    assert ask(0.0) == SLICE_BYTES_MAX
-    assert ask(SLICE_SECONDS / 2) == SLICE_BYTES_MAX
-    assert ask(SLICE_SECONDS / 2, clients=True) == SLICE_BYTES_MIN, "clients wait for less"
+    rests(pace, 100, 0.005)
+    found = pace.pause_after(0.005 + round_trip, round_trip, busy=False, clients=True)
+    assert found == pytest.approx(pause)
 
 
 async def test_the_limit_for_moves_applies_beside_that_for_followers() -> None:

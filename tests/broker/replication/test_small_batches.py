@@ -20,7 +20,7 @@ BATCHES = 50
 
 def _taken(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     """The number of batches in each append of a follower, which takes three at a time."""
-    monkeypatch.setattr(copying, "TAKEN_AT_ONCE", 3)
+    monkeypatch.setattr(copying, "BATCHES_PER_TURN", 3)
     append, counts = PartitionLog.append_as_follower, []
 
     def watched(log: PartitionLog, records: memoryview, most: int | None = None) -> object:

@@ -31,16 +31,14 @@ PARTITION_BACK_OFF = 0.020
 PARTITION_BACK_OFF_MAX = 0.500
 # Seconds to delay the next fetch of a partition if the local disk is full.
 NO_ROOM_BACK_OFF = 1.0
-# The maximum number of fetched batches to append in one turn of the event loop. Appending this many
-# small batches takes about 5 ms.
-TAKEN_AT_ONCE = 200
-# A throttled fetcher appends fewer batches per turn of the event loop, because no producer is
-# waiting for those batches.
-THROTTLED_AT_ONCE = 50
+# The most batches of one partition to append in one turn of the event loop. This many small batches
+# take the interpreter about 3 ms, and are still few enough to be written on the event loop.
+BATCHES_PER_TURN = 250
 # The most partitions of a response, and the most seconds, in one turn of the event loop. Each
 # further turn delays the acknowledgement, and needs a write of its own.
-PARTITIONS_AT_ONCE, TURN_SECONDS = 100, 0.005
-THROTTLED_TURN_SECONDS = 0.001
+PARTITIONS_PER_TURN, TURN_SECONDS = 100, 0.005
+# Replicas that are catching up take shorter turns, because no producer waits for them.
+CATCH_UP_TURN_SECONDS = 0.001
 _INVALID_BATCH = (
     ErrorCode.CORRUPT_MESSAGE,
     ErrorCode.INVALID_RECORD,
@@ -52,14 +50,14 @@ class RecordCopier:
     """Handles the partitions in the responses of one ``ReplicaFetcher``.
 
     Args:
-        on_caught_up: given only for throttled replicas; called when one has reached the high
-            watermark.
+        on_caught_up: given only if the replicas are catching up; called when one has reached the
+            high watermark.
         on_refused: called when the leader has sent an invalid batch.
         on_no_room: called when this broker's disk has refused records.
         on_resumed: called when a partition can be fetched again, after a pause or a truncation.
 
     Attributes:
-        taken: the bytes that were appended since the fetcher last reset this number.
+        appended_bytes: the bytes that were appended since the fetcher last reset this number.
         has_stored: likewise, whether records or a higher log start offset have arrived.
     """
 
@@ -75,7 +73,7 @@ class RecordCopier:
         on_no_room: Callable[[], None],
         on_resumed: Callable[[], None],
     ) -> None:
-        self.taken = 0
+        self.appended_bytes = 0
         self.has_stored = False
         self._followed = followed
         self._now = clock.monotonic
@@ -91,9 +89,9 @@ class RecordCopier:
         # Partitions with appended records that might not be written yet.
         self._appended: dict[Key, FetchedPartition] = {}
         # The rest of the current response; the next partition is the last of the list.
-        self._rest: list[tuple[Key, PartitionData]] = []
+        self._remaining: list[tuple[Key, PartitionData]] = []
         # If only some of the next partition's records are appended: the partition, and its log end.
-        self._begun: tuple[FetchedPartition, int] | None = None
+        self._partly_appended: tuple[FetchedPartition, int] | None = None
 
     def add(self, replica: LocalReplica) -> None:
         key = (replica.topic_id.int, replica.core.partition)
@@ -127,7 +125,7 @@ class RecordCopier:
         if change is not None and not change.done():
             change.set_result(None)
 
-    def _touch(self, key: Key) -> None:
+    def _mark_changed(self, key: Key) -> None:
         self._followed.dirty[key] = None
         self.wake()
 
@@ -155,32 +153,41 @@ class RecordCopier:
 
     def take(self, response: FetchResponse) -> None:
         """Accept a response, which ``copy_some`` then works through."""
-        self._rest, self._begun = [], None
+        self._remaining, self._partly_appended = [], None
         for topic in reversed(response.responses):
             for data in reversed(topic.partitions):
-                self._rest.append(((topic.topic_id.int, data.partition_index), data))
+                self._remaining.append(((topic.topic_id.int, data.partition_index), data))
+
+    def backlog_bytes(self) -> int:
+        """Return the size of the response's records for replicas that are catching up."""
+        size = 0
+        for key, data in self._remaining:
+            following = self._followed.partitions.get(key)
+            if following is not None and following.replica.is_catching_up and data.records:
+                size += len(data.records)
+        return size
 
     def copy_some(self) -> bool:
         """Do the work of one turn of the event loop. Return True if some work remains."""
-        rest, count = self._rest, 0
-        seconds = TURN_SECONDS if self._on_caught_up is None else THROTTLED_TURN_SECONDS
+        remaining, count = self._remaining, 0
+        seconds = TURN_SECONDS if self._on_caught_up is None else CATCH_UP_TURN_SECONDS
         turn_ends = self._now() + seconds
-        while rest:
-            if count and (count >= PARTITIONS_AT_ONCE or self._now() > turn_ends):
+        while remaining:
+            if count and (count >= PARTITIONS_PER_TURN or self._now() > turn_ends):
                 return True
             count += 1
-            key, data = rest.pop()
+            key, data = remaining.pop()
             following = self._followed.partitions.get(key)
-            if self._begun is not None:
-                following, end = self._begun
-                self._begun = None
+            if self._partly_appended is not None:
+                following, end = self._partly_appended
+                self._partly_appended = None
             elif following is not None and following.asked is not None:
                 end = following.asked[0]
             else:
                 continue
             if self._process_partition(key, following, data, end):
-                self._begun = following, following.replica.log.log_end_offset
-                rest.append((key, data))
+                self._partly_appended = following, following.replica.log.log_end_offset
+                remaining.append((key, data))
                 return True
         for appended in self._appended.values():
             appended.replica.log.write_at_once()
@@ -215,7 +222,7 @@ class RecordCopier:
             # from this leader. Skip those records. Still apply the high watermark, which may be
             # new, because the leader sends each high watermark only once.
             if end < replica.log.log_end_offset and not _is_refusal(data):
-                self._take_offsets(key, following, data)
+                self._apply_offsets(key, following, data)
             return False
         try:
             if data.error_code:
@@ -242,7 +249,7 @@ class RecordCopier:
         Until the disk has room, fetches for this partition ask for the leader's offsets, but not
         for records.
         """
-        self._take_offsets(key, following, data)
+        self._apply_offsets(key, following, data)
         self._delay(key, following, NO_ROOM_BACK_OFF)
         self._on_no_room()
         if not following.lacks_room:
@@ -265,20 +272,19 @@ class RecordCopier:
         if records is not None:
             assert isinstance(records, memoryview)
             if len(records):
-                most = TAKEN_AT_ONCE if self._on_caught_up is None else THROTTLED_AT_ONCE
-                appended = log.append_as_follower(records, most)
+                appended = log.append_as_follower(records, BATCHES_PER_TURN)
                 left = 0 < appended.size < len(records)
                 if left:
                     data.records = records[appended.size :]
-                self.taken += appended.size
+                self.appended_bytes += appended.size
                 self.has_stored = True
                 self._stats.received_bytes += appended.size
                 self._appended[key] = following
                 self._followed.dirty[key] = None
-        self._take_offsets(key, following, data)
+        self._apply_offsets(key, following, data)
         return left
 
-    def _take_offsets(self, key: Key, following: FetchedPartition, data: PartitionData) -> None:
+    def _apply_offsets(self, key: Key, following: FetchedPartition, data: PartitionData) -> None:
         """Apply the leader's high watermark and log start offset."""
         replica = following.replica
         log = replica.log.state
@@ -287,15 +293,14 @@ class RecordCopier:
         if replica.core.on_leader_high_watermark(data.high_watermark, log.log_end_offset):
             replica.on_high_watermark()
         if self._on_caught_up is not None and log.log_end_offset >= data.high_watermark:
-            # Stop throttling the replica. It joins the ISR with its next fetch, and from then on
-            # writes have to wait for this replica.
+            # The replica joins the ISR with its next fetch, and from then on writes wait for it.
             self._on_caught_up(replica)
         if data.log_start_offset > log.log_start_offset:
             start = min(data.log_start_offset, replica.core.high_watermark)
             self.has_stored |= start > log.log_start_offset
             replica.log.delete_records_before(start)
             # A DeleteRecords request may be waiting to hear of the new log start offset (KIP-107).
-            self._touch(key)
+            self._mark_changed(key)
 
     def _on_error(self, key: Key, following: FetchedPartition, data: PartitionData) -> None:
         replica = following.replica
@@ -326,7 +331,7 @@ class RecordCopier:
         """Skip this partition for ``pause`` seconds, so that the metadata can catch up."""
         following.delayed = True
         self._followed.leave_out(key)
-        self._touch(key)
+        self._mark_changed(key)
 
         def again() -> None:
             following.delayed = False
@@ -375,7 +380,7 @@ class RecordCopier:
             )
         following.truncating = True
         self._followed.leave_out(key)
-        self._touch(key)
+        self._mark_changed(key)
         before = log.log_end_offset
         # After the controller quorum was recovered from a loss of its majority, the leader may have
         # been elected from an outdated ISR. Records from before that recovery may exist only here,
@@ -405,7 +410,7 @@ class RecordCopier:
     def _fetch_again(self, key: Key, following: FetchedPartition) -> None:
         """Include the partition in the next request, and send that request now."""
         if self._followed.partitions.get(key) is following:
-            self._touch(key)
+            self._mark_changed(key)
             self._on_resumed()
 
 

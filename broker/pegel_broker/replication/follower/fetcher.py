@@ -11,6 +11,7 @@ import asyncio
 import logging
 from collections.abc import Callable
 from dataclasses import dataclass
+from math import inf
 
 from pegel.cluster.network.connection import WrongBrokerError
 from pegel.errors import PegelError, in_words
@@ -57,10 +58,14 @@ INTERRUPT_DELAY = 0.002
 # fetchers waiting.
 THROTTLED_WAIT_MS = 20
 THROTTLED_REQUEST_TIMEOUT = 2.0
+# The bytes that a throttled fetch asks for, unless its quota allows fewer in a second.
+THROTTLED_FETCH_BYTES = 1 << 20
+# The regular fetcher copies a backlog of up to this many bytes itself, which takes milliseconds.
+BACKLOG_BYTES_MAX = 256 << 10
 # The longest sleep, in seconds, before the quota is checked again. A higher quota or a cancelled
 # reassignment takes effect within this time.
-REST_MAX = 1.0
-REST_MIN = 0.001
+QUOTA_WAIT_MAX = 1.0
+QUOTA_WAIT_MIN = 0.001
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +74,7 @@ class ThrottledFetchers:
 
     Only the fetcher that holds the lock ``turn`` may fetch, and it keeps the lock during the pause
     that follows. Otherwise a broker that receives replicas from many leaders would keep all of
-    those leaders busy. ``on_caught_up`` is called when a replica has reached the high watermark.
+    those leaders busy.
     """
 
     limit: RateLimit
@@ -80,18 +85,25 @@ class ThrottledFetchers:
     # copied, the number of records still to be copied, and the number of brokers that are receiving
     # replicas.
     copy_progress: Callable[[], tuple[int, int, int]]
-    on_caught_up: Callable[[LocalReplica], None]
+
+    @property
+    def fetch_bytes(self) -> int:
+        return min(THROTTLED_FETCH_BYTES, self.limit.rate)
 
 
 class ReplicaFetcher:
     """Replicates the partitions that broker ``leader_id`` leads, until ``close`` is called.
 
-    ``throttled`` is None for a regular fetcher. It is set if the fetcher copies throttled replicas,
-    which are those that a reassignment adds and those under a replication quota (KIP-73).
-    ``has_room`` returns whether this broker's disk can take more records. While the disk is full,
-    the fetcher tells the leader so by sending ``NO_ROOM_BYTES`` as its byte limit.
-
-    ``on_refused(replica, leader_id)`` is called when the leader has sent an invalid batch.
+    Args:
+        throttled: set if the fetcher copies throttled replicas, which are those that a reassignment
+            adds and those under a replication quota (KIP-73).
+        has_room: returns whether this broker's disk can take more records. While the disk is full,
+            the fetcher tells the leader so by sending ``NO_ROOM_BYTES`` as its byte limit.
+        on_refused: called with the replica and the leader's id after an invalid batch.
+        on_backlog: set for the regular fetcher. If its replicas outside the ISR have much to copy,
+            it calls this function to give each of them to another fetcher.
+        on_caught_up: set for the other fetchers; called when a replica has reached the high
+            watermark.
     """
 
     def __init__(
@@ -105,6 +117,8 @@ class ReplicaFetcher:
         throttled: ThrottledFetchers | None = None,
         has_room: Callable[[], bool] = lambda: True,
         on_refused: Callable[[LocalReplica, int], None] = lambda _replica, _leader: None,
+        on_backlog: Callable[[LocalReplica], None] | None = None,
+        on_caught_up: Callable[[LocalReplica], None] | None = None,
     ) -> None:
         self.leader_id = leader_id
         self._clock = world.clock
@@ -114,7 +128,9 @@ class ReplicaFetcher:
         self._throttled = throttled
         self._has_room = has_room
         self._reported_no_room = False  # whether the latest request said that the disk is full
+        self._on_backlog = on_backlog
         self._delays = ResponseDelays()
+        self._round_trip = inf  # The shortest time that an empty fetch has taken, in seconds.
         self._log_limit = LogLimit(world.clock.monotonic)
         self._loop = asyncio.get_running_loop()
         self._followed = FetcherSession(options.fetch_max_bytes)
@@ -125,13 +141,13 @@ class ReplicaFetcher:
             world.clock,
             metadata,
             stats,
-            on_caught_up=None if throttled is None else throttled.on_caught_up,
+            on_caught_up=on_caught_up,
             on_refused=lambda replica: on_refused(replica, leader_id),
             on_no_room=self.on_no_room,
             on_resumed=self._interrupt_if_unsent,
         )
         self._round_began = 0.0
-        self._asks_since: float | None = None  # The time when the first unanswered fetch was sent.
+        self._unanswered_since: float | None = None  # When the first unanswered fetch was sent.
         self._answered_at = 0.0
         # The response to an extra request that was sent to interrupt the request in flight.
         self._interrupting_answer: asyncio.Future[Answer] | None = None
@@ -146,7 +162,7 @@ class ReplicaFetcher:
 
     def silent_seconds(self, now: float) -> float:
         """Return for how many seconds the leader has not responded."""
-        return 0.0 if self._asks_since is None else now - self._asks_since
+        return 0.0 if self._unanswered_since is None else now - self._unanswered_since
 
     def __len__(self) -> int:
         return len(self._followed.partitions)
@@ -211,8 +227,8 @@ class ReplicaFetcher:
             if not self._followed.may_fetch or self._copier.unwritten():
                 await self._wait_for_change()
                 continue
-            if self._asks_since is None:
-                self._asks_since = self._clock.monotonic()
+            if self._unanswered_since is None:
+                self._unanswered_since = self._clock.monotonic()
             try:
                 if self._leader.is_current:
                     self._copier.has_stored = False
@@ -261,7 +277,7 @@ class ReplicaFetcher:
 
     async def _wait_for_change(self) -> None:
         """Wait until there is a partition to fetch and all appended records are written."""
-        self._asks_since = None
+        self._unanswered_since = None
         keep_alive = self._loop.call_later(KEEP_ALIVE_INTERVAL, self._keep_alive)
         try:
             await self._copier.next_change()
@@ -271,16 +287,29 @@ class ReplicaFetcher:
     def _keep_alive(self) -> None:
         """Tell the leader that this follower is alive and only its disk is slow.
 
-        Otherwise the leader would remove the follower from the ISR. The request is a fetch with no
-        session and no partitions, so it acknowledges no records.
+        Otherwise the leader would remove the follower from the ISR.
         """
         if self._followed.partitions and self._leader.is_open:
-            request = self._request(FINAL_EPOCH, 0)
-            request.session_id = NO_SESSION
-            self._leader.send(request)
+            self._send_empty_fetch()
             # Wake the fetch loop, so that it checks the partitions again and schedules the next
             # keep-alive.
             self._copier.wake()
+
+    def _send_empty_fetch(self) -> asyncio.Future[Answer]:
+        """Send a fetch with no session and no partitions, which acknowledges no records."""
+        request = self._request(FINAL_EPOCH, 0)
+        request.session_id = NO_SESSION
+        return self._leader.send(request)
+
+    def _measure_round_trip(self) -> None:
+        began = self._clock.monotonic()
+
+        def on_answer(answer: asyncio.Future[Answer]) -> None:
+            if isinstance(answer.result(), FetchResponse):
+                self._round_trip = min(self._round_trip, self._clock.monotonic() - began)
+
+        if self._leader.is_open:
+            self._send_empty_fetch().add_done_callback(on_answer)
 
     async def _pause_for_clients(self, throttled: ThrottledFetchers) -> None:
         """Pause after a fetch for a throttled reassignment, to leave time for clients.
@@ -288,20 +317,24 @@ class ReplicaFetcher:
         This pause is independent of the replication quotas (KIP-73).
         """
         now = self._clock.monotonic()
-        taken, self._copier.taken = self._copier.taken, 0
-        limit, pace = throttled.limit, throttled.pace
-        limit.take(now, taken)
-        if taken >= pace.slice_bytes // 2:
-            took, appending = now - self._round_began, now - self._answered_at
-            if pace.review_due(now):
-                pace.review(now, *throttled.copy_progress())
-            busy = self._delays.is_busy(now, took - appending, taken)
-            clients = throttled.clients.present_for() > 0
-            rest = pace.rest(took, appending, busy=busy, clients=clients)
-            if rest > 0:
-                await asyncio.sleep(rest)
-        # If the response was much smaller than requested, the fetcher has caught up. The fetcher
-        # must not pause then, because it has to stay close to the log end to join the ISR.
+        size, self._copier.appended_bytes = self._copier.appended_bytes, 0
+        throttled.limit.take(now, size)
+        if size < throttled.fetch_bytes // 2:
+            # The fetcher has caught up, and has to stay close to the log end to join the ISR.
+            return
+        pace, response_time = throttled.pace, self._answered_at - self._round_began
+        if pace.review_due(now) or self._round_trip == inf:
+            self._measure_round_trip()
+        if pace.review_due(now):
+            pace.review(now, *throttled.copy_progress())
+        pause = pace.pause_after(
+            now - self._round_began,
+            min(self._round_trip, response_time),
+            busy=self._delays.is_busy(now, response_time, size),
+            clients=throttled.clients.present_for() > 0,
+        )
+        if pause > 0:
+            await asyncio.sleep(pause)
 
     async def _wait_for_quota(self, limit: RateLimit) -> None:
         """Wait until the KIP-73 quota, which all fetchers share, allows another fetch.
@@ -309,10 +342,10 @@ class ReplicaFetcher:
         Batches are fetched whole, so a single fetch may use up several minutes' worth of the quota.
         """
         while self._followed.partitions:
-            rest = limit.wait(self._clock.monotonic())
-            if rest <= 0:
+            wait = limit.wait(self._clock.monotonic())
+            if wait <= 0:
                 return
-            await asyncio.sleep(min(max(rest, REST_MIN), REST_MAX))
+            await asyncio.sleep(min(max(wait, QUOTA_WAIT_MIN), QUOTA_WAIT_MAX))
 
     def copy_progress(self) -> tuple[int, int]:
         """Return the summed log end offsets and the total lag of this fetcher's partitions."""
@@ -330,13 +363,13 @@ class ReplicaFetcher:
         self._round_began = self._clock.monotonic()
         answer, self._interrupting_answer = self._interrupting_answer, None
         if answer is None:
-            answer = self._leader.send(self._build())
+            answer = self._leader.send(self._next_request())
         response = await self._leader.wait_for(answer, self._longest_wait)
         if response is None:
             # The leader hangs, or the connection was lost.
             self._disconnect()
             return
-        self._answered_at, self._asks_since = self._clock.monotonic(), None
+        self._answered_at, self._unanswered_since = self._clock.monotonic(), None
         assert isinstance(response, FetchResponse)
         if response.error_code:
             _log.debug("fetch session of broker %d: error %d", self.leader_id, response.error_code)
@@ -350,6 +383,12 @@ class ReplicaFetcher:
         if self._throttled is not None:
             self._throttled.clients.on_leader_has_clients(response.throttle_time_ms / 1000)
         self._copier.take(response)
+        if self._on_backlog is not None and self._copier.backlog_bytes() > BACKLOG_BYTES_MAX:
+            # The next fetch acknowledges the in-sync replicas' records, so it must not wait for a
+            # backlog. The copier skips the records of the replicas that are given away.
+            for following in list(self._followed.partitions.values()):
+                if following.replica.is_catching_up:
+                    self._on_backlog(following.replica)
         while self._copier.copy_some():  # noqa: ASYNC110 (this waits for nothing)
             await asyncio.sleep(0)
 
@@ -368,7 +407,7 @@ class ReplicaFetcher:
         self._may_wait = False
         self._interrupting_answer = self._leader.send(self._request(self._followed.next_epoch, 0))
 
-    def _build(self) -> FetchRequest:
+    def _next_request(self) -> FetchRequest:
         followed = self._followed
         begins = followed.begins_session
         topics, forgotten = followed.next_request()
@@ -389,7 +428,7 @@ class ReplicaFetcher:
         if self._reported_no_room:
             max_bytes = NO_ROOM_BYTES
         elif self._throttled is not None:
-            max_bytes = self._throttled.pace.slice_bytes
+            max_bytes = self._throttled.fetch_bytes
         else:
             max_bytes = max(1, self._options.fetch_response_max_bytes)
         return FetchRequest(

@@ -1,14 +1,15 @@
-"""All replica fetchers of a broker: one for each leader, and a second one for throttled replicas.
+"""All replica fetchers of a broker: up to three for each leader, each with its own connection.
 
-A replica that a reassignment adds has to copy everything. It is throttled (``throttle.py``) and
-uses a separate connection, so that its large responses do not delay in-sync replicas. Once it has
-caught up it moves to the regular fetcher.
+A fetcher's next request acknowledges the records of all its partitions. So replicas with much to
+copy get other fetchers than the in-sync replicas, for which producers wait. Once a replica has
+caught up, it moves to the regular fetcher.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from enum import IntEnum, auto
 
 from pegel.runtime import World
 from pegel_broker.log.stats import ReplicationStats
@@ -20,11 +21,17 @@ from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.throttle import ClientActivity, RateLimit, ReassignmentPace
 
-# A fetcher is identified by its leader's id, and by whether it is throttled.
-_Key = tuple[int, bool]
 # A leader counts as unresponsive if it has not answered within the fetch's maximum wait plus this
 # many seconds.
 SILENCE_MARGIN = 0.5
+
+
+class FetcherKind(IntEnum):
+    REGULAR = auto()
+    # For followers that have returned with a backlog. They copy as fast as they can.
+    CATCH_UP = auto()
+    # For replicas that a reassignment adds, or that have a quota; see ``throttle.py``.
+    THROTTLED = auto()
 
 
 class ReplicaFetchers:
@@ -49,7 +56,6 @@ class ReplicaFetchers:
             ReassignmentPace(),
             clients,
             self._copy_progress,
-            self._on_caught_up,
         )
         self._world = world
         self._options = options
@@ -58,7 +64,7 @@ class ReplicaFetchers:
         self._stats = stats
         self._has_room = has_room
         self._on_refused = on_refused
-        self._fetchers: dict[_Key, ReplicaFetcher] = {}
+        self._fetchers: dict[tuple[int, FetcherKind], ReplicaFetcher] = {}  # by leader and kind
         self._closing: dict[asyncio.Task[None], None] = {}
 
     def unanswered(self, now: float) -> set[int]:
@@ -66,15 +72,24 @@ class ReplicaFetchers:
         silence_max = self._options.fetch_wait_max_ms / 1000 + SILENCE_MARGIN
         return {
             leader
-            for (leader, throttled), fetcher in self._fetchers.items()
-            if not throttled and len(fetcher) and fetcher.silent_seconds(now) > silence_max
+            for (leader, kind), fetcher in self._fetchers.items()
+            if kind is not FetcherKind.THROTTLED
+            and len(fetcher)
+            and fetcher.silent_seconds(now) > silence_max
         }
 
     def follow(self, replica: LocalReplica) -> None:
         """Assign the replica to the regular or the throttled fetcher for its current leader."""
+        self._assign(replica, FetcherKind.THROTTLED if replica.throttled else FetcherKind.REGULAR)
+
+    def _on_backlog(self, replica: LocalReplica) -> None:
+        if replica.may_fetch:
+            self._assign(replica, FetcherKind.CATCH_UP)
+
+    def _assign(self, replica: LocalReplica, kind: FetcherKind) -> None:
         assert isinstance(replica.core.state, Follower)
         self.forget(replica)
-        key = (replica.core.state.leader_id, replica.throttled)
+        key = (replica.core.state.leader_id, kind)
         fetcher = self._fetchers.get(key)
         if fetcher is None:
             fetcher = self._fetchers[key] = ReplicaFetcher(
@@ -84,9 +99,11 @@ class ReplicaFetchers:
                 metadata=self._metadata,
                 pending_replicas=self._pending_replicas,
                 stats=self._stats,
-                throttled=self._throttled if replica.throttled else None,
+                throttled=self._throttled if kind is FetcherKind.THROTTLED else None,
                 has_room=self._has_room,
                 on_refused=self._on_refused,
+                on_backlog=self._on_backlog if kind is FetcherKind.REGULAR else None,
+                on_caught_up=None if kind is FetcherKind.REGULAR else self._on_caught_up,
             )
         fetcher.add(replica)
 
@@ -111,7 +128,11 @@ class ReplicaFetchers:
 
     def _copy_progress(self) -> tuple[int, int, int]:
         """Return the totals over all throttled fetchers; see ``ThrottledFetchers``."""
-        found = [f.copy_progress() for (_, throttled), f in self._fetchers.items() if throttled]
+        found = [
+            f.copy_progress()
+            for (_, kind), f in self._fetchers.items()
+            if kind is FetcherKind.THROTTLED
+        ]
         receivers = {
             broker
             for topic in self._metadata.image.topics_by_id.values()

@@ -169,11 +169,14 @@ class LocalReplica:
         return bool(self.acks_all) or self.log.changed_ms > now_ms - IN_USE_MS
 
     @property
+    def is_catching_up(self) -> bool:
+        """Whether this follower is outside the ISR, and has yet to reach the high watermark."""
+        return not self.in_sync and not self.caught_up
+
+    @property
     def throttled(self) -> bool:
         """Whether this replica, as a follower, is throttled."""
-        return (
-            (self.adding or self.throttled_as_follower) and not self.in_sync and not self.caught_up
-        )
+        return (self.adding or self.throttled_as_follower) and self.is_catching_up
 
     def set_membership(self, node_id: int, state: PartitionState) -> None:
         """Update whether this replica is being added and whether it is in the ISR."""

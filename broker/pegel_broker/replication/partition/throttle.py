@@ -29,13 +29,7 @@ BUSY_ANSWERS = 4
 QUICKEST_WINDOW_SECONDS = 30.0
 # A reassignment pauses for at most this many seconds between two fetches, no matter how long the
 # fetches take.
-LONGEST_REST = 0.25
-# One fetch asks for about as much data as the event loop can append in this many seconds. The
-# second, shorter value applies while clients are present, because clients need the same event loop.
-SLICE_SECONDS = 0.010
-SLICE_SECONDS_BESIDE_CLIENTS = 0.002
-SLICE_BYTES_MIN = 16 * 1024
-SLICE_BYTES_MAX = 1024 * 1024
+PAUSE_MAX = 0.25
 REVIEW_SECONDS = 2.0
 
 
@@ -117,16 +111,11 @@ class ReassignmentPace:
     probably waiting too, and the share is halved. Otherwise the share grows again. A reassignment
     that spends most of its time keeping up with new records would hardly ever complete, so it gets
     a larger share even if clients have to wait.
-
-    ``slice_bytes`` is the number of bytes that one fetch may ask for. It adapts so that the event
-    loop can append them within a few milliseconds, regardless of whether a batch has one record or
-    a thousand.
     """
 
-    __slots__ = ("_floor", "_receivers", "_reviewed", "_reviewed_at", "_share", "slice_bytes")
+    __slots__ = ("_floor", "_receivers", "_reviewed", "_reviewed_at", "_share")
 
     def __init__(self) -> None:
-        self.slice_bytes = SLICE_BYTES_MIN
         self._share = SHARE_MAX / 2
         self._receivers = 1
         # The smallest share of the time with which the reassignment can still complete.
@@ -138,26 +127,23 @@ class ReassignmentPace:
         """Forget the progress that ``review`` last saw, because the partitions have changed."""
         self._reviewed = None
 
-    def rest(self, took: float, appending: float, *, busy: bool, clients: bool) -> float:
+    def pause_after(self, took: float, round_trip: float, *, busy: bool, clients: bool) -> float:
         """Adapt the pace after a fetch that returned plenty of data. Return the seconds to pause.
 
         Args:
             took: the total number of seconds that the fetch took.
-            appending: how many of those seconds this broker spent on appending the records.
+            round_trip: the seconds that a fetch without records takes. Neither the brokers nor the
+                link work during that time, so it counts as a part of the pause.
             busy: whether the leader took long to respond.
             clients: whether there are clients to make room for.
         """
-        most = SLICE_SECONDS_BESIDE_CLIENTS if clients else SLICE_SECONDS
-        if appending > most:
-            self.slice_bytes = max(self.slice_bytes // 2, SLICE_BYTES_MIN)
-        elif appending < most / 4:
-            self.slice_bytes = min(self.slice_bytes * 2, SLICE_BYTES_MAX)
         if not clients:
             return 0.0
         self._share = self._share / 2 if busy else self._share + SHARE_STEP
         self._share = min(max(self._share, SHARE_MIN), SHARE_MAX)
         share = max(self._share / self._receivers, self._floor)
-        return min(took * (1 / share - 1), LONGEST_REST)
+        work = took - round_trip
+        return min(max(0.0, work / share - took), PAUSE_MAX)
 
     def review_due(self, now: float) -> bool:
         return now - self._reviewed_at >= REVIEW_SECONDS
