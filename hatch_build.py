@@ -58,6 +58,7 @@ _OF_BROKER = (
     "handlers/fetched_topics",
     "handlers/produce",
     "handlers/produce_response",
+    "log/checking/index_check",
     "log/compaction/decisions",
     "log/compaction/key_table",
     "log/directory/disk_reserve",

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from struct import Struct
+
 from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import (
     OFFSET_ENTRY,
@@ -31,6 +33,8 @@ class IndexCheck:
         self._times = times
         self._interval_bytes = interval_bytes
         self._offsets_at = self._times_at = 0  # the positions of the next entries
+        self._offset_entry = _entry(OFFSET_ENTRY, offsets, 0)
+        self._time_entry = _entry(TIME_ENTRY, times, 0)
         self._covered = 0  # the size of the derived offset index at the latest stored entry
         self._has_wrong_entry = False
 
@@ -39,18 +43,17 @@ class IndexCheck:
         derived, position, size = self.derived, batch.position, batch.size
         relative = batch.last_offset - self._base_offset
         derived.add(relative, position, size, batch.newest_ms, self._interval_bytes)
-        if self._offsets_at + OFFSET_ENTRY.size <= len(self._offsets):
-            entry = OFFSET_ENTRY.unpack_from(self._offsets, self._offsets_at)
-            if entry[0] <= relative or entry[1] < position + size:
-                self._has_wrong_entry |= entry != (relative, position)
-                self._offsets_at += OFFSET_ENTRY.size
-                self._covered = len(derived.offsets)
-        if self._times_at + TIME_ENTRY.size <= len(self._times):
-            entry = TIME_ENTRY.unpack_from(self._times, self._times_at)
-            if entry[1] <= relative:
-                newest = derived.max_timestamp, derived.max_timestamp_offset
-                self._has_wrong_entry |= entry != newest
-                self._times_at += TIME_ENTRY.size
+        entry = self._offset_entry
+        if entry is not None and (entry[0] <= relative or entry[1] < position + size):
+            self._has_wrong_entry |= entry != (relative, position)
+            self._offsets_at += OFFSET_ENTRY.size
+            self._offset_entry = _entry(OFFSET_ENTRY, self._offsets, self._offsets_at)
+            self._covered = len(derived.offsets)
+        entry = self._time_entry
+        if entry is not None and entry[1] <= relative:
+            self._has_wrong_entry |= entry != (derived.max_timestamp, derived.max_timestamp_offset)
+            self._times_at += TIME_ENTRY.size
+            self._time_entry = _entry(TIME_ENTRY, self._times, self._times_at)
 
     def is_wrong(self, max_timestamp: int, *, is_whole: bool) -> bool:
         """Judge the indexes after the last batch.
@@ -68,3 +71,8 @@ class IndexCheck:
             or last_time_entry(self._times)[0] != derived.max_timestamp
             or len(derived.offsets) - self._covered > MISSING_ENTRIES_MAX * OFFSET_ENTRY.size
         )
+
+
+def _entry(layout: Struct, entries: bytes, at: int) -> tuple[int, int] | None:
+    """Return the entry at byte ``at``, or None after the last one."""
+    return layout.unpack_from(entries, at) if at + layout.size <= len(entries) else None

@@ -280,7 +280,7 @@ def _compact_batch(
     expired = counts and _has_expired(batch, keys, rules)
     horizon_ms = rules.horizon_ms if counts else None
     is_aborted = not counts and keys.transactions.is_aborted(batch)
-    keep: Keep = (lambda *_: False) if is_aborted else keys.survivors(keep_tombstones=not expired)
+    keep: Keep = _keep_none if is_aborted else keys.survivors(keep_tombstones=not expired)
     whole = batch.view()
     if not batch.record_count:
         return whole if keep_empty else None
@@ -298,6 +298,14 @@ def _compact_batch(
         # Brokers before 0.3.0 did not check all records, so a client may have written invalid ones.
         # Keep the batch as it is, because invalid records are no damage to this replica.
         return whole
+
+
+def _keep_none(_offset: int, _key: bytes | None, _is_tombstone: bool) -> bool:
+    return False
+
+
+def _keep_all(_offset: int, _key: bytes | None, _is_tombstone: bool) -> bool:
+    return True
 
 
 def _has_expired(batch: BatchCursor, keys: KeyMap, rules: Rules) -> bool:
@@ -342,7 +350,7 @@ def _compact_marker(
         whole,
         0,
         batch.header(),
-        lambda *_: True,
+        _keep_all,
         delete_horizon_ms=rules.horizon_ms,
         renews_horizon=True,
     )

@@ -114,7 +114,7 @@ def find_valid_batch(read: Reader, size: int, position: int, next_offset: int) -
     known, so the search looks for those bytes. A candidate is valid if its checksum matches.
     """
     uppers = sorted({next_offset >> 32, (next_offset + MAX_RELATIVE_OFFSET) >> 32})
-    heads = b"|".join(re.escape(upper.to_bytes(4, "big")) for upper in uppers)
+    heads = b"|".join([re.escape(upper.to_bytes(4, "big")) for upper in uppers])
     candidate = re.compile(b"(?=(?:" + heads + b").{12}\x02)", re.DOTALL)
     budget = SEARCH_BUDGET_BYTES
     while size - position >= HEADER_SIZE:
