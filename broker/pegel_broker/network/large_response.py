@@ -17,6 +17,12 @@ _log = logging.getLogger("pegel.broker")
 
 # Sent in one turn of the event loop. Then others get their turn, including followers.
 TURN_BYTES = 1 << 20
+# The most stored batches that are checked in one turn. A write with acks=all needs several turns,
+# so it would wait many times for the 5,000 single records in a megabyte.
+TURN_BATCHES = 400
+# If other work makes turns long, more batches are checked in each, to reach this rate. No broker
+# appends that many, so a reader can always catch up.
+BATCHES_PER_SECOND_MIN = 100_000
 # A device that does not return the next piece within this time (seconds) hangs. The length of the
 # response has already been sent, so an error cannot be reported: the connection is closed.
 READ_TIMEOUT = 10.0
@@ -35,6 +41,7 @@ class LargeResponse:
         connection: FrameProtocol,
         pieces: Iterable[Buffer | Stored],
         memory: SendMemory,
+        now: Callable[[], float],
         go_on: Callable[[], None],
     ) -> None:
         """``go_on`` must call ``send`` again after a wait for anything but the socket."""
@@ -43,8 +50,10 @@ class LargeResponse:
         self._memory = memory
         self._go_on = go_on
         self._taken = 0  # sent of the first piece, if that is a slice
-        self._brought: Buffer | None = None  # read from a device, to be written next
+        self._unsent: Buffer | None = None  # read from a file, but not sent yet
         self._piece: memoryview | None = None  # borrowed buffer for the current write
+        self._now = now
+        self._batches_left = TURN_BATCHES  # to check before the next pause
         self._has_made_chunk = False  # in this turn; making one is enough work for a turn
         self._waits = False
         self._timer: asyncio.TimerHandle | None = None
@@ -62,21 +71,24 @@ class LargeResponse:
         sent = size = 0
         self._has_made_chunk = False
         while self._pieces and not (connection.paused or self._waits):
-            if sent >= TURN_BYTES or self._has_made_chunk:
+            if sent >= TURN_BYTES or not self._batches_left or self._has_made_chunk:
                 self._waits = True
-                asyncio.get_running_loop().call_soon(self._resume)
+                asyncio.get_running_loop().call_soon(self._next_turn, self._now())
                 break
             buffers = self._next()
             if buffers:
                 size = sum(map(len, buffers))
                 sent += size
                 connection.write(buffers)
-            piece, self._piece = self._piece, None
-            if piece is not None and not connection.transport.get_write_buffer_size():
-                self._memory.give_back(piece)
+            if self._piece is not None and self._unsent is None:
+                if not connection.transport.get_write_buffer_size():
+                    self._memory.give_back(self._piece)
+                self._piece = None
         if self._pieces or connection.paused or self._waits:
             # The last write is kept in memory as a whole until the kernel has accepted its end.
-            self._hold(self._waiting + (size if connection.paused else 0))
+            self._hold(
+                self._waiting + len(self._unsent or b"") + (size if connection.paused else 0)
+            )
             return False
         self.close()
         return True
@@ -101,7 +113,7 @@ class LargeResponse:
     def _next(self) -> list[Buffer]:
         """The next piece of a slice, with the data in memory before and after it.
 
-        Empty if a device has to read it first, or failed.
+        The piece is left out while a device reads it or its check goes on, and if it is lost.
         """
         buffers = self._next_in_memory()
         if self._pieces:
@@ -135,28 +147,36 @@ class LargeResponse:
         return data
 
     def _next_of_file(self, stored: FileSlice) -> Buffer | None:
-        data, self._brought = self._brought, None
-        if data is None:
-            size = min(self._memory.piece_bytes(), len(stored) - self._taken)
-            data = self._piece = self._memory.take_piece(size)
-            try:
-                is_here = stored.fill_nowait(self._taken, data)
-            except SliceLostError as lost:
-                self._give_up(str(lost))
+        try:
+            data = self._unsent = self._unsent or self._read_piece(stored)
+            if data is None:
                 return None
-            if not is_here:
-                self._waits = True
-                self._timer = asyncio.get_running_loop().call_later(
-                    READ_TIMEOUT, self._give_up, "the disk does not answer"
-                )
-                stored.read(self._taken, size, self._on_read)
-                return None
+            self._batches_left -= stored.check(self._taken, data, self._batches_left)
+        except SliceLostError as lost:
+            self._give_up(str(lost))
+            return None
+        if stored.checked_bytes < self._taken + len(data):
+            return None
+        self._unsent = None
         self._taken += len(data)
         if self._taken == len(stored):
             self._taken = 0
             self._pieces.popleft()
             stored.close()
         return data
+
+    def _read_piece(self, stored: FileSlice) -> Buffer | None:
+        """Return the next piece if it is in the page cache; otherwise have the device read it."""
+        size = min(self._memory.piece_bytes(), len(stored) - self._taken)
+        self._piece = self._memory.take_piece(size)
+        if stored.fill_nowait(self._taken, self._piece):
+            return self._piece
+        self._waits = True
+        self._timer = asyncio.get_running_loop().call_later(
+            READ_TIMEOUT, self._give_up, "the disk does not answer"
+        )
+        stored.read(self._taken, size, self._on_read)
+        return None
 
     def _on_read(self, data: Buffer | SliceLostError) -> None:
         if self._timer is not None:
@@ -166,8 +186,13 @@ class LargeResponse:
         if isinstance(data, SliceLostError):
             self._give_up(str(data))
         else:
-            self._brought = data
+            self._unsent = data
             self._resume()
+
+    def _next_turn(self, paused_at: float) -> None:
+        earned = int((self._now() - paused_at) * BATCHES_PER_SECOND_MIN)
+        self._batches_left = max(TURN_BATCHES, earned)
+        self._resume()
 
     def _resume(self) -> None:
         self._waits = False

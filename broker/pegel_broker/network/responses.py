@@ -195,7 +195,11 @@ class ResponseQueue:
         channel = self._channel
         channel.sender.client.sent_bytes += sum(map(len, pieces))
         return LargeResponse(
-            channel, pieces, channel.shared.broker.replicas.sending, self.send_ready
+            channel,
+            pieces,
+            channel.shared.broker.replicas.sending,
+            channel.shared.now,
+            self.send_ready,
         )
 
     async def _encode_in_turns(self, slot: ResponseSlot) -> None:

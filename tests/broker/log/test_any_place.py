@@ -140,6 +140,7 @@ class History:
         if result.stored is not None:
             self.harness.disk.cached, data = True, bytearray(result.size)
             assert result.stored.fill_nowait(0, memoryview(data))
+            result.stored.check(0, data, len(data))
         assert len(expected[0]) <= len(data) == result.size <= max(max_bytes, len(expected[0]))
         assert b"".join(expected).startswith(data)
         headers = [header for _, header in iter_batches(data)]

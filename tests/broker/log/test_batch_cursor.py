@@ -140,6 +140,7 @@ async def test_a_replay_finds_the_ends_of_its_responses_through_the_index(
         found = found if isinstance(found, ReadResult) else await found
         sent = memoryview(bytearray(found.size))
         assert found.stored.fill_nowait(0, sent)
+        assert found.stored.check(0, sent, 999) == found.next_offset - offset
         found.stored.close()
         assert found.next_offset == min(offset + 500, 1_900)
         assert bytes(sent) == b"".join(batches[offset : found.next_offset])

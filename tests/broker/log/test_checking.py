@@ -106,6 +106,7 @@ async def test_a_large_response_with_damage_is_not_completed(piece: int) -> None
         for start in range(0, found.size, piece):
             buffer = memoryview(bytearray(min(piece, found.size - start)))
             assert found.stored.fill_nowait(start, buffer)
+            found.stored.check(start, buffer, 99)
 
     send()
     h.disk.files[log.segments[0].path()].data[-5] ^= 1

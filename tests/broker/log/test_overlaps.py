@@ -270,12 +270,13 @@ async def _send(stored: FileSlice) -> bytes | None:
     """Sends it like a connection; returns None if it was truncated meanwhile."""
     buffer = memoryview(bytearray(len(stored)))
     try:
-        if stored.fill_nowait(0, buffer):
-            return bytes(buffer)
-        done: asyncio.Future[object] = asyncio.get_running_loop().create_future()
-        stored.read(0, len(stored), done.set_result)
-        data = await done
-        return None if isinstance(data, SliceLostError) else bytes(data)  # type: ignore[call-overload]
+        if not stored.fill_nowait(0, buffer):
+            done: asyncio.Future[object] = asyncio.get_running_loop().create_future()
+            stored.read(0, len(stored), done.set_result)
+            if isinstance(buffer := await done, SliceLostError):
+                return None
+        stored.check(0, buffer, len(stored))
+        return bytes(buffer)
     except SliceLostError:
         return None
     finally:

@@ -29,6 +29,7 @@ from pegel.protocol.record_batch.batch import iter_batches
 from pegel_broker.log import PartitionLog
 from pegel_broker.log.directory import log_directory, read_handles
 from pegel_broker.log.read import file_reader
+from pegel_broker.log.read.file_slice import FileSlice
 from pegel_broker.network import large_response
 from pegel_broker.replication import send_memory
 
@@ -127,6 +128,50 @@ def test_a_large_response_is_complete_and_in_order(
             await _assert_nothing_is_held(node)
 
     run_loop(main())
+
+
+async def _fill_with_single_records(node: NodeUnderTest) -> bytearray:
+    """Creates topic "t" with 100 batches; returns the content of its file."""
+    await node.create("t")
+    client = await node.connect()
+    for number in range(100):
+        await produce(client, "t", records(bytes([number]) * 400))
+    return node.disk.files[_log(node).segments[0].path()].data
+
+
+@pytest.mark.parametrize("cached", [True, False])
+@pytest.mark.parametrize("rate_min", [0, 10**12])
+async def test_small_batches_are_checked_in_turns(cached, rate_min, monkeypatch) -> None:
+    """Two responses take turns, so neither may use the other's buffer."""
+    monkeypatch.setattr(large_response, "TURN_BATCHES", 3)
+    monkeypatch.setattr(large_response, "BATCHES_PER_SECOND_MIN", rate_min)
+    counts, check = [], FileSlice.check
+    monkeypatch.setattr(
+        FileSlice, "check", lambda *given: counts.append(check(*given)) or counts[-1]
+    )
+    async with unhurried_node() as node:
+        stored = await _fill_with_single_records(node)
+        node.disk.cached = cached
+        one, other = await node.connect(), await node.connect()
+        await one.send(ALL, 12)
+        await other.send(fetch_request("t", 10, max_bytes=1 << 30, partition_max_bytes=1 << 30), 12)
+        assert (await _rest(one), await _rest(other)) == (stored, stored[len(stored) // 10 :])
+        await _assert_nothing_is_held(node)
+    assert sum(counts) == 190
+    assert (max(counts) == 3) == (rate_min == 0)
+
+
+async def test_no_piece_is_sent_before_all_of_it_is_checked(monkeypatch) -> None:
+    monkeypatch.setattr(large_response, "TURN_BATCHES", 3)
+    monkeypatch.setattr(large_response, "BATCHES_PER_SECOND_MIN", 0)
+    async with unhurried_node() as node:
+        (await _fill_with_single_records(node))[-5] ^= 1
+        client = await node.connect()
+        await client.send(ALL, 12)
+        with pytest.raises((asyncio.IncompleteReadError, ConnectionError)):
+            await _rest(client)
+        assert "99" in _log(node).finding
+        await _assert_nothing_is_held(node)
 
 
 async def test_a_small_response_can_come_from_a_file_too(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -195,10 +195,7 @@ class LogManager:
 
     def await_room(self, resume: Callable[[], None]) -> bool:
         """Call ``LogDirectory.await_room`` for the first directory that is behind on its writes."""
-        for checkpoints in self._checkpoints:  # noqa: SIM110 (a generator costs more, at every write)
-            if checkpoints.directory.await_room(resume):
-                return True
-        return False
+        return any(one.directory.await_room(resume) for one in self._checkpoints)
 
     @property
     def directories(self) -> list[LogDirectory]:

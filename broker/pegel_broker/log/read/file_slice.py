@@ -20,9 +20,9 @@ class SliceLostError(Exception):
 class FileSlice:
     """A range of ``size`` bytes in a file, starting where ``batches`` is about to check.
 
-    The range consists of whole batches, all of which are below ``end_offset``. They are checked
-    as they are read, so the slice must be read from front to back. A response with a damaged batch
-    is never completed.
+    The range consists of whole batches, all of which are below ``end_offset``. The sender reads
+    the slice from front to back, and has each piece checked before it sends that piece. So a
+    response with a damaged batch is never completed.
 
     The file stays open while a slice refers to it. So retention, compaction and topic deletion,
     which remove or replace files, do not affect a response that is being sent. A truncation, which
@@ -78,13 +78,10 @@ class FileSlice:
         Returns False if that would have to wait for the device.
 
         Raises:
-            SliceLostError: the data is gone or damaged, or its directory is offline.
+            SliceLostError: the data is gone, or its directory is offline.
         """
-        self._check()
-        if not self._file.fill_nowait(self._position + start, buffer):
-            return False
-        self._check_batches(start, buffer)
-        return True
+        self._ensure_readable()
+        return self._file.fill_nowait(self._position + start, buffer)
 
     def read(self, start: int, size: int, done: Callable[[Buffer | SliceLostError], None]) -> None:
         """Queue a read of ``size`` bytes. ``done`` gets the bytes, or the error.
@@ -101,11 +98,10 @@ class FileSlice:
                     else:
                         self._directory.fail(problem)
                     raise SliceLostError(problem)
-                self._check()
+                self._ensure_readable()
                 data = outcome.result()
                 if len(data) != size:
                     raise SliceLostError(f"{self._segment.path()} is shorter than it was")
-                self._check_batches(start, data)
             except SliceLostError as lost:
                 done(lost)
             else:
@@ -114,15 +110,26 @@ class FileSlice:
         file, position = self._file, self._position + start
         self._directory.read(lambda: file.read(position, size), on_read)
 
-    def _check_batches(self, start: int, data: Buffer) -> None:
-        repeated = self._batches.position - self._position - start
-        assert repeated >= 0
+    @property
+    def checked_bytes(self) -> int:
+        """How much of the slice may be sent."""
+        return self._batches.position - self._position
+
+    def check(self, start: int, piece: Buffer, most: int) -> int:
+        """Check up to ``most`` further batches of the piece at ``start``; return their number.
+
+        Raises:
+            SliceLostError: a batch is damaged.
+        """
+        assert start <= self.checked_bytes
+        before = self._batches.batches
         try:
-            self._batches.feed(memoryview(data)[repeated:])
+            self._batches.feed(memoryview(piece)[self.checked_bytes - start :], most)
         except CorruptLogError as error:
             raise SliceLostError(str(self._reads.damaged(error))) from None
+        return self._batches.batches - before
 
-    def _check(self) -> None:
+    def _ensure_readable(self) -> None:
         if self._directory.offline is not None:
             raise SliceLostError(f"{self._directory.path} is offline: {self._directory.offline}")
         if self._end_offset > self._segment.cut_at:

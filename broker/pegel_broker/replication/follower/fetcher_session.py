@@ -94,10 +94,7 @@ class FetcherSession:
         A partition cannot be fetched while it is delayed or being truncated. If no partition can be
         fetched, the fetcher must wait, because a leader answers an empty request at once.
         """
-        for following in self.partitions.values():  # noqa: SIM110 (a generator costs more)
-            if following.may_fetch:
-                return True
-        return False
+        return any(following.may_fetch for following in self.partitions.values())
 
     @property
     def next_epoch(self) -> int:
