@@ -58,7 +58,7 @@ class Observer:
     @contextmanager
     def installed(self) -> Iterator[None]:
         append, apply = PartitionLog.append_as_leader, ControllerNode.apply
-        lead, await_offset = PartitionLog._lead, LocalReplica.await_offset
+        lead, await_offset = PartitionLog._append_at_end, LocalReplica.await_offset
         observer = self
 
         def append_as_leader(log: PartitionLog, records: Any, epoch: int, *more: Any) -> Any:
@@ -66,9 +66,9 @@ class Observer:
             observer.on_append(log, epoch)
             return result
 
-        def lead_log(log: PartitionLog, header: BatchHeader, *more: Any) -> Any:
-            observer.on_transaction(log, header)
-            return lead(log, header, *more)
+        def lead_log(log: PartitionLog, batch: Buffer, *more: Any) -> Any:
+            observer.on_transaction(log, read_header(batch))
+            return lead(log, batch, *more)
 
         def await_acks(replica: LocalReplica, operation: Any, *, all_replicas: bool) -> bool:
             if not all_replicas:
@@ -86,7 +86,7 @@ class Observer:
         with (
             changes_noted(self.cluster.changed),
             mock.patch.object(PartitionLog, "append_as_leader", append_as_leader),
-            mock.patch.object(PartitionLog, "_lead", lead_log),
+            mock.patch.object(PartitionLog, "_append_at_end", lead_log),
             mock.patch.object(LocalReplica, "await_offset", await_acks),
             mock.patch.object(ControllerNode, "apply", apply_entry),
         ):
