@@ -189,6 +189,9 @@ test-real: $(STAMP) $(VENV)/.compiled ## run all tests with a real Apache Kafka,
 test-released: $(STAMP) ## run the last release's tests of the public interface, unchanged, against this source
 	$(BIN)/python -m dev.public_interface.released_tests $(ARGS)
 
+release-gate: $(STAMP) ## build the last commit's wheel, and test it outside the checkout (needs Linux; ARGS='--wheel FILE', ARGS=--help)
+	@exec $(BIN)/python -m dev.release_gate $(ARGS)
+
 check-monitoring: $(STAMP) ## cause each alert, follow the runbook, and check what the dashboards draw (needs npm and Chromium)
 	$(BIN)/python -m dev.install_programs prometheus browser
 	$(BIN)/python -m pytest -q -m 'prometheus or monitoring' tests/grafana

@@ -4,7 +4,6 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
-  workflow_call: # before a release
 permissions:
   contents: read
 

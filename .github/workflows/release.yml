@@ -20,11 +20,8 @@ jobs:
       - name: Lint and test
         run: bash .ci/as-root bash .ci/run
 
-  nightly:
-    uses: ./.github/workflows/nightly.yml
-
   packages:
-    needs: [test, nightly]
+    needs: test
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v6
@@ -66,8 +63,26 @@ jobs:
       - uses: actions/upload-artifact@v7
         with: {name: "compiled-${{ matrix.system }}", path: wheels}
 
+  # Nothing is published before these wheels have passed.
+  gate:
+    needs: [packages, compiled]
+    strategy:
+      matrix:
+        wheel: ["*-none-any.whl", "*-cp313-cp313-manylinux*_x86_64.whl"]
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with: {fetch-depth: 0}
+      - uses: actions/setup-python@v6
+        with: {python-version: "3.13"}
+      - uses: actions/download-artifact@v8
+        with: {path: dist, merge-multiple: true}
+      - run: bash .ci/as-root bash .ci/install
+      - run: bash .ci/as-root make release-gate ARGS="--wheel $(ls dist/${{ matrix.wheel }})"
+
   publish-packages:
-    needs: [packages, compiled, image]
+    needs: [gate, image]
     runs-on: ubuntu-latest
     environment: pypi
     permissions:
@@ -78,7 +93,7 @@ jobs:
       - uses: pypa/gh-action-pypi-publish@release/v1
 
   image:
-    needs: packages
+    needs: gate
     runs-on: ubuntu-latest
     permissions:
       contents: read

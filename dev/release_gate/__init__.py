@@ -1,0 +1,1 @@
+"""Tests a wheel before it is released: ``make release-gate``."""

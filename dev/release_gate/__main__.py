@@ -1,0 +1,75 @@
+"""``make release-gate``: tests the wheel of the last commit, outside the checkout."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import click
+import pytest
+
+from dev.release_gate.checks import CHECKS, NotRunError
+from dev.release_gate.contents import missing_files
+from dev.release_gate.installation import Installation, run
+
+ROOT = Path(__file__).resolve().parents[2]
+_FAILED = "FAILED"
+
+
+@click.command()
+@click.option(
+    "--wheel",
+    type=click.Path(exists=True, dir_okay=False, resolve_path=True, path_type=Path),
+    help="Test this wheel of the last commit, instead of building one.",
+)
+@click.argument("checks", nargs=-1, type=click.Choice(list(CHECKS)))
+def gate(wheel: Path | None, checks: tuple[str, ...]) -> None:
+    """Check that the wheel is complete, install it, and run the named checks, or all."""
+    os.environ.pop("PYTHONPATH", None)  # it could put another Pegel before the wheel
+    with TemporaryDirectory(prefix="pegel-gate-") as folder:
+        try:
+            installation = _prepare(Path(folder), wheel)
+        except subprocess.CalledProcessError as error:
+            raise click.ClickException(f"the wheel was not installed: {error}") from None
+        chosen = [name for name in CHECKS if not checks or name in checks]
+        verdicts = {name: _verdict(name, installation) for name in chosen}
+    click.echo()
+    for name, verdict in verdicts.items():
+        click.echo(f"{name:10}{verdict}")
+    if _FAILED in verdicts.values():
+        sys.exit(1)
+
+
+def _prepare(folder: Path, wheel: Path | None) -> Installation:
+    clone = folder / "clone"
+    run("git", "clone", "--quiet", "--shared", ROOT, clone, at=folder)
+    if wheel is None:
+        click.echo("building the wheel")
+        run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", clone, at=folder)
+        (wheel,) = folder.glob("*.whl")
+    if missing := missing_files(wheel, clone):
+        raise click.ClickException(f"{wheel.name} lacks {', '.join(missing)}")
+    click.echo(f"installing {wheel.name}")
+    installation = Installation(clone, folder / "environment")
+    installation.install(wheel)
+    return installation
+
+
+def _verdict(name: str, installation: Installation) -> str:
+    click.echo(f"\n== {name}")
+    try:
+        CHECKS[name](installation)
+    except NotRunError as error:
+        return f"not run: {error}"
+    # The README's reader skips if it has no namespaces.
+    except (AssertionError, subprocess.CalledProcessError, pytest.skip.Exception) as error:
+        click.echo(error)
+        return _FAILED
+    return "passed"
+
+
+if __name__ == "__main__":
+    gate()

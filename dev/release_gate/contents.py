@@ -1,0 +1,28 @@
+"""Compares a wheel with the sources that it was built from."""
+
+from __future__ import annotations
+
+import os
+import tomllib
+import zipfile
+from pathlib import Path
+
+
+def package_folders(checkout: Path) -> list[Path]:
+    project = tomllib.loads((checkout / "pyproject.toml").read_text())
+    wheel = project["tool"]["hatch"]["build"]["targets"]["wheel"]
+    return [checkout / package for package in wheel["packages"]]
+
+
+def missing_files(wheel: Path, checkout: Path) -> list[str]:
+    """The files of a clean checkout's packages that the wheel lacks."""
+    expected = {
+        Path(folder, name).relative_to(package.parent).as_posix()
+        for package in package_folders(checkout)
+        # Dashboards and alert rules are behind links.
+        for folder, _, names in os.walk(package, followlinks=True)
+        for name in names
+        if not name.endswith(".pyc")
+    }
+    with zipfile.ZipFile(wheel) as archive:
+        return sorted(expected - set(archive.namelist()))
