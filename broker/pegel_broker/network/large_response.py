@@ -86,9 +86,7 @@ class LargeResponse:
                 self._piece = None
         if self._pieces or connection.paused or self._waits:
             # The last write is kept in memory as a whole until the kernel has accepted its end.
-            self._hold(
-                self._waiting + len(self._unsent or b"") + (size if connection.paused else 0)
-            )
+            self._hold(self._waiting + self._unsent_memory() + (size if connection.paused else 0))
             return False
         self.close()
         return True
@@ -105,6 +103,10 @@ class LargeResponse:
         transport = self._connection.transport
         if transport is not None:
             transport.set_write_buffer_limits()
+
+    def _unsent_memory(self) -> int:
+        """A piece keeps its whole buffer in memory while it is being checked."""
+        return 0 if self._unsent is None else memoryview(memoryview(self._unsent).obj).nbytes
 
     def _hold(self, size: int) -> None:
         self._memory.bytes += size - self._held

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from dev.support.broker_session import HandClock
 from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 from dev.support.waiting import until
+from pegel_broker.log.directory import log_directory
 from pegel_broker.replication.follower import fetcher
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.throttle import (
@@ -359,6 +360,22 @@ def test_the_round_trip_counts_as_a_part_of_the_pause(round_trip: float, pause: 
     rests(pace, 100, 0.005)
     found = pace.pause_after(0.005 + round_trip, round_trip, busy=False, clients=True)
     assert found == pytest.approx(pause)
+
+
+async def test_a_move_is_paced_even_if_small_segments_keep_its_responses_short(monkeypatch) -> None:
+    monkeypatch.setattr(log_directory, "TAIL_CACHE_BYTES", 0)
+    paced = []
+    monkeypatch.setattr(ReassignmentPace, "pause_after", lambda *_, **__: paced.append(1) or 0)
+    async with Replicas(2) as replicas:
+        replicas.create(1, min_insync_replicas=1)
+        replicas.tell()
+        for _ in range(5):
+            await replicas.produce(1, VALUE)
+            replicas.members[1].log.roll(0)
+        move(replicas, replicas=(1, 2), adding=(2,), original=(1,))
+        replicas.tell()
+        await until(lambda: 2 in replicas.partition.isr)
+    assert len(paced) == 5
 
 
 async def test_the_limit_for_moves_applies_beside_that_for_followers() -> None:

@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+import pytest
+
 from dev.support.replicas import Replicas
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
@@ -9,10 +13,11 @@ from pegel_broker.replication.follower import copying
 from pegel_broker.replication.follower.fetchers import FetcherKind
 
 
-async def _return_after(replicas: Replicas, batches: int) -> None:
-    """Broker 2 has missed so many batches of partition 0, and is in sync for partition 1."""
+async def _return_after(replicas: Replicas, batches: int, isr=(1, 2)) -> None:
+    """Broker 2 has missed so many batches of partition 0; ``isr`` is that of partition 1."""
     replicas.create(1, 2, partitions=2, min_insync_replicas=1)
     replicas.elect(1, (1,))
+    replicas.commit([replace(replicas.partition, partition=1, isr=isr)])
     replicas.tell(1)
     for _ in range(batches):
         await replicas.produce(1, b"x" * 1_000, acks=1)
@@ -24,10 +29,11 @@ def _partitions_by_fetcher(replicas: Replicas) -> dict[FetcherKind, int]:
     return {kind: len(fetcher) for (_, kind), fetcher in fetchers.items()}
 
 
-async def test_a_write_does_not_wait_for_the_backlog_of_another_partition(monkeypatch) -> None:
+@pytest.mark.parametrize("isr", [(1, 2), (1,)])
+async def test_a_write_does_not_wait_for_the_backlog_of_another_partition(isr, monkeypatch) -> None:
     monkeypatch.setattr(copying, "BATCHES_PER_TURN", 1)
     async with Replicas(2) as replicas:
-        await _return_after(replicas, 500)
+        await _return_after(replicas, 500, isr)
         log = replicas.members[2].log
         await until(lambda: log.log_end_offset > 0, pause=0)
         assert (await replicas.produce(1, b"live", partition=1)).error is ErrorCode.NONE
@@ -56,3 +62,12 @@ async def test_a_follower_that_is_elected_stops_copying_its_backlog(monkeypatch)
         assert (await replicas.produce(2, b"new", acks=1)).base_offset == end < 300
         await replicas.until_identical()
         assert log.log_end_offset == end + 1
+
+
+async def test_no_fetcher_begins_while_the_broker_stops() -> None:
+    async with Replicas(2) as replicas:
+        await _return_after(replicas, 1)
+        two = replicas.members[2]
+        await two.manager._fetchers.close()
+        two.manager._fetchers._on_backlog(two.replica())
+        assert not _partitions_by_fetcher(replicas)

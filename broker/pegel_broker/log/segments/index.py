@@ -70,14 +70,13 @@ def last_entries_before(
     entries: Buffer, position: int, relative_offset: int
 ) -> list[tuple[int, int]]:
     """Return the last two entries up to ``position`` and below ``relative_offset``, last first."""
-
-    def entry(number: int) -> tuple[int, int]:
-        relative, at = OFFSET_ENTRY.unpack_from(entries, number * OFFSET_ENTRY_SIZE)
-        return relative, at
-
     count = offset_entries_below(entries, relative_offset) // OFFSET_ENTRY_SIZE
-    last = last_at_most(count, lambda number: entry(number)[1], position)
-    return [entry(number) for number in (last, last - 1) if number >= 0]
+    last = last_at_most(count, lambda number: _offset_entry(entries, number)[1], position)
+    return [_offset_entry(entries, number) for number in (last, last - 1) if number >= 0]
+
+
+def _offset_entry(entries: Buffer, number: int) -> tuple[int, int]:
+    return OFFSET_ENTRY.unpack_from(entries, number * OFFSET_ENTRY_SIZE)
 
 
 def find_time(entries: Buffer, timestamp: int) -> int:

@@ -39,6 +39,8 @@ BATCHES_PER_TURN = 250
 PARTITIONS_PER_TURN, TURN_SECONDS = 100, 0.005
 # Replicas that are catching up take shorter turns, because no producer waits for them.
 CATCH_UP_TURN_SECONDS = 0.001
+# The regular fetcher copies a backlog of up to this many bytes itself, which takes milliseconds.
+BACKLOG_BYTES_MAX = 256 << 10
 _INVALID_BATCH = (
     ErrorCode.CORRUPT_MESSAGE,
     ErrorCode.INVALID_RECORD,
@@ -158,14 +160,21 @@ class RecordCopier:
             for data in reversed(topic.partitions):
                 self._remaining.append(((topic.topic_id.int, data.partition_index), data))
 
-    def backlog_bytes(self) -> int:
-        """Return the size of the response's records for replicas that are catching up."""
+    def replicas_with_backlog(self) -> list[LocalReplica]:
+        """Return the replicas that are catching up, if the response has many records for them.
+
+        A replica at the high watermark is left out: the leader is already adding it to the ISR.
+        """
+        behind: list[LocalReplica] = []
         size = 0
         for key, data in self._remaining:
             following = self._followed.partitions.get(key)
-            if following is not None and following.replica.is_catching_up and data.records:
-                size += len(data.records)
-        return size
+            if following is None or not following.replica.is_catching_up:
+                continue
+            if following.replica.log.log_end_offset < data.high_watermark:
+                behind.append(following.replica)
+                size += len(data.records or b"")
+        return behind if size > BACKLOG_BYTES_MAX else []
 
     def copy_some(self) -> bool:
         """Do the work of one turn of the event loop. Return True if some work remains."""

@@ -60,8 +60,6 @@ THROTTLED_WAIT_MS = 20
 THROTTLED_REQUEST_TIMEOUT = 2.0
 # The bytes that a throttled fetch asks for, unless its quota allows fewer in a second.
 THROTTLED_FETCH_BYTES = 1 << 20
-# The regular fetcher copies a backlog of up to this many bytes itself, which takes milliseconds.
-BACKLOG_BYTES_MAX = 256 << 10
 # The longest sleep, in seconds, before the quota is checked again. A higher quota or a cancelled
 # reassignment takes effect within this time.
 QUOTA_WAIT_MAX = 1.0
@@ -319,8 +317,7 @@ class ReplicaFetcher:
         now = self._clock.monotonic()
         size, self._copier.appended_bytes = self._copier.appended_bytes, 0
         throttled.limit.take(now, size)
-        if size < throttled.fetch_bytes // 2:
-            # The fetcher has caught up, and has to stay close to the log end to join the ISR.
+        if not size:
             return
         pace, response_time = throttled.pace, self._answered_at - self._round_began
         if pace.review_due(now) or self._round_trip == inf:
@@ -383,12 +380,11 @@ class ReplicaFetcher:
         if self._throttled is not None:
             self._throttled.clients.on_leader_has_clients(response.throttle_time_ms / 1000)
         self._copier.take(response)
-        if self._on_backlog is not None and self._copier.backlog_bytes() > BACKLOG_BYTES_MAX:
+        if self._on_backlog is not None:
             # The next fetch acknowledges the in-sync replicas' records, so it must not wait for a
             # backlog. The copier skips the records of the replicas that are given away.
-            for following in list(self._followed.partitions.values()):
-                if following.replica.is_catching_up:
-                    self._on_backlog(following.replica)
+            for replica in self._copier.replicas_with_backlog():
+                self._on_backlog(replica)
         while self._copier.copy_some():  # noqa: ASYNC110 (this waits for nothing)
             await asyncio.sleep(0)
 

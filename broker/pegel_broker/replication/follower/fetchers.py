@@ -65,6 +65,7 @@ class ReplicaFetchers:
         self._has_room = has_room
         self._on_refused = on_refused
         self._fetchers: dict[tuple[int, FetcherKind], ReplicaFetcher] = {}  # by leader and kind
+        self._is_closed = False
         self._closing: dict[asyncio.Task[None], None] = {}
 
     def unanswered(self, now: float) -> set[int]:
@@ -88,6 +89,8 @@ class ReplicaFetchers:
 
     def _assign(self, replica: LocalReplica, kind: FetcherKind) -> None:
         assert isinstance(replica.core.state, Follower)
+        if self._is_closed:  # A fetcher may give a replica away while another one is being closed.
+            return
         self.forget(replica)
         key = (replica.core.state.leader_id, kind)
         fetcher = self._fetchers.get(key)
@@ -150,6 +153,7 @@ class ReplicaFetchers:
             task.add_done_callback(lambda done: self._closing.pop(done, None))
 
     async def close(self) -> None:
+        self._is_closed = True
         fetchers, self._fetchers = self._fetchers, {}
         for _, fetcher in sorted(fetchers.items()):
             await fetcher.close()

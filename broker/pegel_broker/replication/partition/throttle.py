@@ -128,7 +128,7 @@ class ReassignmentPace:
         self._reviewed = None
 
     def pause_after(self, took: float, round_trip: float, *, busy: bool, clients: bool) -> float:
-        """Adapt the pace after a fetch that returned plenty of data. Return the seconds to pause.
+        """Adapt the pace after a fetch that returned records. Return the seconds to pause.
 
         Args:
             took: the total number of seconds that the fetch took.
