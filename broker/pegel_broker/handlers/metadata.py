@@ -144,7 +144,13 @@ def _asked_topics(request: Request[MetadataRequest]) -> Iterable[MetadataRequest
         return (MetadataRequestTopic(name=name) for name in names)
     # Each topic only once, as in Kafka: otherwise, listing a large topic many times would allow a
     # small request to cause a huge response.
-    return {(t.name, t.topic_id): t for t in request.message.topics or ()}.values()
+    asked = dict.fromkeys((_asked_name(t), t.topic_id) for t in request.message.topics or ())
+    return (MetadataRequestTopic(name=name, topic_id=topic_id) for name, topic_id in asked)
+
+
+def _asked_name(topic: MetadataRequestTopic) -> str | None:
+    """None if the client asks by id. Java's admin client then sends an empty name, not null."""
+    return None if not topic.name and topic.topic_id.int else topic.name
 
 
 def _missing(asked: MetadataRequestTopic) -> MetadataResponseTopic:

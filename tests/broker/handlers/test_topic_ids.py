@@ -204,3 +204,17 @@ async def test_a_topic_that_is_created_again_gets_nothing_for_its_old_id(monkeyp
         assert errors_in(parts_about(await ask(client, api, ids), ids[1])) == {UNKNOWN}
         ends = [node.node.replicas.replica(t, 0).log.log_end_offset for t in ("first", "again")]
         assert ends == [int(api == ApiKey.PRODUCE), 0]
+
+
+@pytest.mark.parametrize("name", [None, ""], ids=["null", "empty-as-in-java"])
+async def test_metadata_describes_a_topic_by_its_id_if_the_name_is_absent(name):
+    async with unhurried_node(**RIGHTS) as node:
+        alice, _, (own, secret) = await alice_and_a_secret(node)
+        topics = each("topic_id", own, UUID(int=9), secret, name=name)
+        request = build(REQUESTS[ApiKey.METADATA], {"topics": topics})
+        response = await alice.ask(request, 13, RESPONSES[ApiKey.METADATA])
+        assert column(response.topics, "topic_id", "name", "error_code") == [
+            (own, "own", 0),
+            (UUID(int=9), None, UNKNOWN),
+            (secret, None, FORBIDDEN),
+        ]
