@@ -35,7 +35,6 @@ class BatchResult:
 
 
 _NO_RESULT: Final = BatchResult(-1, -1)
-# The constructor of a named tuple is a function in Python, and takes twice as long.
 # Each record gets a named tuple, whose own constructor would be an interpreted call.
 _new_tuple: Final[Any] = tuple.__new__
 
