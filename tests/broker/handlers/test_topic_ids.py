@@ -11,11 +11,13 @@ from uuid import UUID
 import pytest
 
 from dev.support.node import produce, records, unhurried_node
+from dev.support.waiting import until
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.schema import Struct
 from pegel.security.acl.rules import Operation, Resource, Right
+from pegel_broker.addons.queues.service import Queues
 from pegel_broker.handlers.authorization import gate
 from pegel_broker.handlers.context import Request
 from tests.broker.handlers.rights import RIGHTS, allow, connected, errors_in
@@ -168,6 +170,24 @@ async def test_a_fetch_with_an_unknown_id_does_not_wait(api):
         ids = [own, UUID(int=9)]
         response = await ask(alice, api, ids, max_wait_ms=3_600_000, min_bytes=10_000)
         assert errors_in(parts_about(response, ids[1])) == {UNKNOWN}
+
+
+async def test_a_waiting_share_fetch_gets_no_records_after_its_right_has_ended():
+    async with unhurried_node(**RIGHTS) as node:
+        alice, _, (own, _) = await alice_and_a_secret(node)
+        admin = await connected(node, "admin")
+        waiting = asyncio.create_task(ask(alice, ApiKey.SHARE_FETCH, [own], max_wait_ms=60_000))
+        leaders = node.node.broker.service(Queues).groups._leaders
+        await until(lambda: any(leader.core is not None for leader in leaders.values()))
+        await allow(admin, Right(Operation.ALL, Resource.GROUP, "own"))
+        await produce(admin, "own", records(b"later"))
+        (refused,) = (await waiting).responses[0].partitions
+        assert (refused.error_code, bytes(refused.records)) == (FORBIDDEN, b"")
+        (request,) = filled(REQUESTS[ApiKey.SHARE_FETCH], 1, [own])
+        request.member_id, request.max_wait_ms = "other", 10_000  # less than the lock lasts
+        request.topics[0].partitions[0].acknowledgement_batches = []
+        response = await admin.ask(request, 1, RESPONSES[ApiKey.SHARE_FETCH])
+        assert b"later" in bytes(response.responses[0].partitions[0].records)
 
 
 @pytest.mark.parametrize("creates", [False, True])

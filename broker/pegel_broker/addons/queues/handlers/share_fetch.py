@@ -24,7 +24,14 @@ from pegel_broker.addons.queues.leader.partition import (
     Acknowledgement,
     AcknowledgeType,
 )
-from pegel_broker.addons.queues.leader.sessions import FINAL, FIRST, Owner, Place, ShareSessionError
+from pegel_broker.addons.queues.leader.sessions import (
+    FINAL,
+    FIRST,
+    ClosedSession,
+    Owner,
+    Place,
+    ShareSessionError,
+)
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.handlers.authorization.gate import read_error
@@ -90,6 +97,7 @@ async def share_fetch(request: Request[f.ShareFetchRequest]) -> f.ShareFetchResp
             waiting, failed = await completed(asking)
             errors |= failed
             deliveries = await waiting
+            errors |= _release_unreadable(request, owner, deliveries)
     outcomes = await _settled(acknowledged)
     return _fetched(request, owner, deliveries, errors, outcomes)
 
@@ -173,6 +181,16 @@ def _readable(
         else:
             allowed += of_topic
     return allowed, refused
+
+
+def _release_unreadable(
+    request: Request[Message], owner: Owner, delivered: Iterable[SharePartitionKey]
+) -> dict[Place, ErrorCode]:
+    """Rights may end during a wait. Release the records of such partitions; return their errors."""
+    _, refused = _readable(request, [key[1:] for key in delivered])
+    if refused:
+        request.broker.service(Queues).groups.release(ClosedSession(owner, tuple(refused)))
+    return refused
 
 
 # -- acknowledgements
