@@ -126,26 +126,28 @@ def _respond(request: Request[MetadataRequest]) -> Steps[MetadataResponse]:
         else OPERATIONS_NOT_ASKED,
     )
     unseen = {i for i, b in image.brokers.items() if request.address_of(b) is None}
-    for asked in _asked_topics(request):
-        name = request.topic_name(asked.topic_id) if asked.name is None else asked.name
-        state = None if name is None else image.topics_by_name.get(name)
-        topic = _missing(asked) if state is None else _topic(request, image, state, unseen)
-        # As in Kafka, also for a name that no topic has yet.
-        if message.include_topic_authorized_operations and name is not None:
-            topic.topic_authorized_operations = ALL_TOPIC_OPERATIONS
+    if _wants_all(message, request.version):
+        # All clients ask this at once after a restart. With pauses, the broker would begin further
+        # responses before it has finished one, which makes the turns longer instead of shorter.
+        states = [state for _, state in sorted(image.topics_by_name.items())]
+        response.topics = [_topic(request, image, state, unseen) for state in states]
+    for name, topic_id in _asked_topics(message):
+        known = request.topic_name(topic_id) if name is None else name
+        state = None if known is None else image.topics_by_name.get(known)
+        topic = _missing(name, topic_id) if state is None else _topic(request, image, state, unseen)
         response.topics.append(topic)
         yield 1
+    if message.include_topic_authorized_operations:
+        for topic in response.topics:
+            if topic.name is not None:  # As in Kafka, also for a name that no topic has yet.
+                topic.topic_authorized_operations = ALL_TOPIC_OPERATIONS
     return response
 
 
-def _asked_topics(request: Request[MetadataRequest]) -> Iterable[MetadataRequestTopic]:
-    if _wants_all(request.message, request.version):
-        names = sorted(request.broker.image.topics_by_name)
-        return (MetadataRequestTopic(name=name) for name in names)
+def _asked_topics(message: MetadataRequest) -> Iterable[tuple[str | None, UUID]]:
     # Each topic only once, as in Kafka: otherwise, listing a large topic many times would allow a
     # small request to cause a huge response.
-    asked = dict.fromkeys((_asked_name(t), t.topic_id) for t in request.message.topics or ())
-    return (MetadataRequestTopic(name=name, topic_id=topic_id) for name, topic_id in asked)
+    return dict.fromkeys((_asked_name(t), t.topic_id) for t in message.topics or ())
 
 
 def _asked_name(topic: MetadataRequestTopic) -> str | None:
@@ -153,9 +155,9 @@ def _asked_name(topic: MetadataRequestTopic) -> str | None:
     return None if not topic.name and topic.topic_id.int else topic.name
 
 
-def _missing(asked: MetadataRequestTopic) -> MetadataResponseTopic:
-    error = ErrorCode.UNKNOWN_TOPIC_ID if asked.name is None else _why_missing(asked.name)
-    return MetadataResponseTopic(error_code=error, name=asked.name, topic_id=asked.topic_id)
+def _missing(name: str | None, topic_id: UUID) -> MetadataResponseTopic:
+    error = ErrorCode.UNKNOWN_TOPIC_ID if name is None else _why_missing(name)
+    return MetadataResponseTopic(error_code=error, name=name, topic_id=topic_id)
 
 
 def _why_missing(name: str) -> ErrorCode:
