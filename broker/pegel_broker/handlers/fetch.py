@@ -26,6 +26,7 @@ from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.leader.fetch_session import Key, SessionError, SessionRequest
 from pegel_broker.replication.results import FetchItem, FetchPlan, Found, PartitionFetchResult
+from pegel_controller.metadata.image import MetadataImage
 
 _TOPIC = attrgetter("topic", "topic_id")
 
@@ -78,22 +79,31 @@ def fetch(request: Request[FetchRequest[list[FetchItem]]]) -> Answer:
         rack=message.rack_id,
         allow_follower=version >= 11,
     )
-    build = partial(_response, request, plan, resolved)
     if watched:  # reads only the partitions of the session that have changed
+        build = partial(_response, request, plan, resolved)
         return replicas.follower_fetches.fetch(plan, resolved, build)
-    admitted_with = broker.image
-
-    def respond(results: Sequence[PartitionFetchResult]) -> FetchResponse[FetchedTopics]:
-        if not follower and broker.image is not admitted_with:  # Rights may end during a wait.
-            lost = _refused(request, items)
-            if lost:
-                results = [lost.get(item, read) for item, read in zip(items, results, strict=True)]
-        found = resolved.visible(items, results)
-        if refused:
-            found += resolved.visible(list(refused), list(refused.values()))
-        return build(found)
-
+    respond = partial(_response_after_wait, request, plan, resolved, refused, broker.image)
     return replicas.fetch(plan, respond, request.peer)
+
+
+def _response_after_wait(
+    request: Request[FetchRequest[list[FetchItem]]],
+    plan: FetchPlan,
+    resolved: SessionRequest,
+    refused: dict[FetchItem, PartitionFetchResult],
+    admitted_with: MetadataImage,
+    results: Sequence[PartitionFetchResult],
+) -> FetchResponse[FetchedTopics]:
+    """Respond with ``results`` and the refusals. A consumer's rights may have ended meanwhile."""
+    items = plan.items
+    if plan.replica_id < 0 and request.broker.image is not admitted_with:
+        lost = _refused(request, items)
+        if lost:
+            results = [lost.get(item, read) for item, read in zip(items, results, strict=True)]
+    found = resolved.visible(items, results)
+    if refused:
+        found += resolved.visible(list(refused), list(refused.values()))
+    return _response(request, plan, resolved, found)
 
 
 def _min_bytes(requested: int, max_bytes: int, *, follower: bool) -> int:

@@ -32,18 +32,27 @@ def when_acknowledged(request: Request[ProduceRequest], outcomes: Outcomes) -> A
     delayed = [one for _, one in outcomes if isinstance(one, DelayedProduce) and not one.done]
     if not delayed:
         return _response(request, outcomes)
-    response = PromptFuture(loop=request.broker.replicas.purgatory.loop)
-    left = len(delayed)
-
-    def on_done(_result: PartitionProduceResult) -> None:
-        nonlocal left
-        left -= 1
-        if not left:
-            response.set_from(partial(_response, request), outcomes)
-
+    pending = _PendingResponse(request, outcomes, len(delayed))
     for operation in delayed:
-        operation.on_done = on_done
-    return response
+        operation.on_done = pending.on_done
+    return pending.future
+
+
+class _PendingResponse:
+    """Completes ``future`` once the last of the ``delayed`` batches has its result."""
+
+    __slots__ = ("_delayed", "_outcomes", "_request", "future")
+
+    def __init__(self, request: Request[ProduceRequest], outcomes: Outcomes, delayed: int) -> None:
+        self._request = request
+        self._outcomes = outcomes
+        self._delayed = delayed
+        self.future = PromptFuture(loop=request.broker.replicas.purgatory.loop)
+
+    def on_done(self, _result: PartitionProduceResult) -> None:
+        self._delayed -= 1
+        if not self._delayed:
+            self.future.set_from(partial(_response, self._request), self._outcomes)
 
 
 def close_if_refused(request: Request[ProduceRequest], outcomes: Outcomes) -> None:

@@ -6,6 +6,7 @@ import asyncio
 import errno
 import socket
 from collections.abc import Callable, Coroutine
+from unittest.mock import patch
 
 import pytest
 import uvloop
@@ -161,9 +162,9 @@ async def test_small_batches_are_checked_in_turns(cached, rate_min, monkeypatch)
     assert (max(counts) == 3) == (rate_min == 0)
 
 
-async def test_no_piece_is_sent_before_all_of_it_is_checked(monkeypatch) -> None:
-    monkeypatch.setattr(large_response, "TURN_BATCHES", 3)
-    monkeypatch.setattr(large_response, "BATCHES_PER_SECOND_MIN", 0)
+@patch.object(log_directory, "TAIL_CACHE_BYTES", 0)
+@patch.multiple(large_response, TURN_BATCHES=3, BATCHES_PER_SECOND_MIN=0)
+async def test_no_piece_is_sent_before_all_of_it_is_checked() -> None:
     async with unhurried_node() as node:
         (await _fill_with_single_records(node))[-5] ^= 1
         client = await node.connect()

@@ -310,6 +310,7 @@ def test_old_files_stay_if_the_sources_are_lost_during_the_copy() -> None:
         assert "set aside" in {problem.kind for problem in problems}
 
 
+@pytest.mark.interpreted
 def test_a_follower_that_refuses_a_batch_has_its_leader_checked(site: Site) -> None:
     site.damage(site.a, checks=False)
     with patch("pegel_broker.log.read.checked_read.BatchCheck"):
