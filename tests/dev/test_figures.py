@@ -67,8 +67,7 @@ def test_the_pages_include_every_table():
 
 def test_the_result_file_has_five_rounds_of_whole_tables_from_a_quiet_machine():
     result = Result.read()
-    awaiting_first_run = {figure.key for figure in TABLES["history"]}
-    assert result.figures.keys() | awaiting_first_run == BY_KEY.keys()
+    assert result.figures.keys() == BY_KEY.keys()
     for run in result.runs:
         for table in TABLES.values():
             assert len({f.key in run.figures for f in table}) == 1
