@@ -32,16 +32,8 @@ _NOT_FOR_HELPERS = ("pegel_broker", "pegel_controller", "grafana")
 _HELPERS = ("tests.", "dev.")
 _STARTS_NODES = "dev.support.node."
 _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
-_APPLICATIONS = "tests/client/testing/suite/test_applications.py::test_"
-_REWOUND = "if a kept consumer's offsets returned to 0, an old commit would end wait_until_done"
-_DISCARDED = "acknowledged records are stored, whatever their timestamps"
 # Tests that expect a result which has been changed on purpose since, each with the reason.
-OUTDATED: dict[str, str] = {
-    f"{_APPLICATIONS}a_commit_during_a_rewind_stays_out_of_the_next_test": _REWOUND,
-    f"{_APPLICATIONS}old_and_new_positions_in_one_commit_are_told_apart": _REWOUND,
-    f"{_APPLICATIONS}nothing_reaches_the_next_test_and_surprises_are_reported": _REWOUND,
-    f"{_APPLICATIONS}forgotten_clients_do_not_disturb_new_ones": _DISCARDED,
-}
+OUTDATED: dict[str, str] = {}
 # Helpers of the release that are wrong, each with the reason. Today's files take their place.
 REPLACED: dict[str, str] = {}
 

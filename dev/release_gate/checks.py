@@ -14,10 +14,11 @@ from dev.support import skip_guard
 from dev.support.page_steps import Interrupt, Run, steps
 from dev.support.walkthrough import Reader
 from grafana.programs import find
-from pegel_bench.chaos.releases import LATEST
+from pegel_bench.chaos.releases import LATEST, PREVIOUS
 
 _UPGRADES = "tests/system/process/test_upgrade.py"
 _CHAOS = ("--rounds", "8", "--seed", "1")
+_IN_PARALLEL = ("-q", "-n", "4", "--dist", "worksteal")
 _FETCH = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1]).read().decode())"
 
 
@@ -69,13 +70,13 @@ def _old_data(installation: Installation) -> None:
 
 
 def _upgrade_and_rollback(installation: Installation) -> None:
-    test = f"{_UPGRADES}::test_an_upgrade_from_a_recent_release_and_back[{LATEST}]"
-    _with_earlier_releases(installation, test)
+    test = f"{_UPGRADES}::test_an_upgrade_from_a_recent_release_and_back"
+    _with_earlier_releases(installation, f"{test}[{PREVIOUS}]", f"{test}[{LATEST}]")
 
 
 def _released_tests(installation: Installation) -> None:
     installation.add_test_tools()
-    installation.python("-m", "dev.public_interface.released_tests", "-q", "-n", "4")
+    installation.python("-m", "dev.public_interface.released_tests", *_IN_PARALLEL)
 
 
 @contextlib.contextmanager

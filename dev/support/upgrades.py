@@ -15,10 +15,13 @@ from pathlib import Path
 import pytest
 
 from dev.support.load import PATIENCE, Load
+from dev.support.tiers import marked
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import PACKAGES, SERVER, Release, missing
+from pegel_bench.chaos.releases import LATEST, PACKAGES, PREVIOUS, RECENT, SERVER, Release, missing
 
 ROOT = Path(__file__).parents[2]
+# For ``parametrize``. CI takes the oldest and the two newest, so a release makes it no longer.
+RECENT_CASES = marked(RECENT, pytest.mark.nightly, except_for=[RECENT[0], PREVIOUS, LATEST])
 
 
 def sources_of(release: str, folder: Path) -> Path:

@@ -9,9 +9,8 @@ import pytest
 
 import pegel
 from dev.support.load import PATIENCE, Load
-from dev.support.upgrades import ROOT, Nodes, sources_of
+from dev.support.upgrades import RECENT_CASES, ROOT, Nodes, sources_of
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import RECENT
 from pegel_bench.stutter import stuttering
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
@@ -52,7 +51,7 @@ async def lose_a_leader_beside_a_slow_broker(nodes, client, load):
 @pytest.mark.parametrize(
     "old_nodes", [{2, 3}, {3, 4, 5, 6}], ids=["old followers", "old controllers"]
 )
-@pytest.mark.parametrize("commit", RECENT)
+@pytest.mark.parametrize("commit", RECENT_CASES)
 def test_nothing_is_lost(commit, old_nodes, tmp_path):
     async def main(nodes, old):
         for n in (*nodes.clients, *CONTROLLERS):

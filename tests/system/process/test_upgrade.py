@@ -14,12 +14,14 @@ import pytest
 import pegel
 from dev.support.load import PATIENCE, Load
 from dev.support.tiers import marked
-from dev.support.upgrades import ROOT, Nodes, roll, sources_of
+from dev.support.upgrades import RECENT_CASES, ROOT, Nodes, roll, sources_of
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import LATEST, RECENT, RELEASES
+from pegel_bench.chaos.releases import RELEASES
 from tests.system.process.shared_value import share_a_value
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
+
+WITHOUT_TRANSACTION_AGES = "461fa4c1"
 
 
 @pytest.mark.parametrize("release", marked(RELEASES, pytest.mark.nightly, except_for=["format-3"]))
@@ -83,7 +85,7 @@ def test_a_downgrade(release: str, tmp_path: Path) -> None:
         asyncio.run(main(nodes, sources_of(RELEASES[release], tmp_path / "old")))
 
 
-@pytest.mark.parametrize("commit", RECENT)
+@pytest.mark.parametrize("commit", RECENT_CASES)
 def test_an_upgrade_from_a_recent_release_and_back(commit: str, tmp_path: Path) -> None:
     """Nothing has to be disabled first."""
 
@@ -111,7 +113,7 @@ def test_an_upgrade_from_a_recent_release_and_back(commit: str, tmp_path: Path) 
 
 @pytest.mark.nightly
 def test_an_open_transaction_outlasts_an_upgrade_and_back(tmp_path: Path) -> None:
-    """Today's producer snapshots have an entry for its age, which the last release must skip."""
+    """Today's producer snapshots have an entry for its age, which 0.4.0 must skip."""
 
     async def main(nodes: Nodes, old: Path) -> None:
         async def start(sources: Path) -> None:
@@ -142,4 +144,4 @@ def test_an_open_transaction_outlasts_an_upgrade_and_back(tmp_path: Path) -> Non
     with ExitStack() as stack:
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
         stack.callback(nodes.close)
-        asyncio.run(main(nodes, sources_of(LATEST, tmp_path / "old")))
+        asyncio.run(main(nodes, sources_of(WITHOUT_TRANSACTION_AGES, tmp_path / "old")))

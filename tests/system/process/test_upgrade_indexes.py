@@ -14,10 +14,10 @@ from dev.support.load import PATIENCE
 from dev.support.upgrades import ROOT, Nodes, sources_of
 from pegel.admin.types import ConfigResourceType
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import LATEST
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
+RELEASE = "461fa4c1"
 YEAR_MS = 365 * 86_400_000
 STAMPED = ("checked", "unchecked")
 RECORDS = 30
@@ -75,7 +75,7 @@ def test_an_upgrade_a_rollback_and_another_upgrade(tmp_path: Path) -> None:
         async with pegel.AsyncClient(bootstrap) as client:
             await work(client)
 
-    old = sources_of(LATEST, tmp_path / "old")
+    old = sources_of(RELEASE, tmp_path / "old")
     steps = (
         (old, _write_with_a_wrong_clock),
         (ROOT, _check_and_expire),

@@ -10,8 +10,9 @@ import pytest
 
 import pegel
 from dev.support.processes import PATIENT
+from dev.support.upgrades import RECENT_CASES
 from pegel.testing import LocalCluster
-from pegel_bench.chaos.releases import RECENT, Release, missing
+from pegel_bench.chaos.releases import Release, missing
 
 # The installed entry points name today's modules, so the commands are called directly.
 PROGRAM = """
@@ -34,7 +35,7 @@ def values(client: pegel.Client, topic: str, start: int = 0) -> list[bytes]:
 
 @pytest.mark.long
 @pytest.mark.process
-@pytest.mark.parametrize("commit", RECENT)
+@pytest.mark.parametrize("commit", RECENT_CASES)
 def test_each_release_continues_what_the_other_has_written(commit: str, tmp_path: Path) -> None:
     if reason := missing(commit):
         pytest.skip(reason)
