@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
+import time
+import traceback
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -60,6 +62,7 @@ def _prepare(folder: Path, wheel: Path | None) -> Installation:
 
 def _verdict(name: str, installation: Installation) -> str:
     click.echo(f"\n== {name}")
+    started = time.monotonic()
     try:
         CHECKS[name](installation)
     except NotRunError as error:
@@ -68,6 +71,11 @@ def _verdict(name: str, installation: Installation) -> str:
     except (AssertionError, subprocess.CalledProcessError, pytest.skip.Exception) as error:
         click.echo(error)
         return _FAILED
+    except Exception:  # The remaining checks still run.
+        click.echo(traceback.format_exc())
+        return _FAILED
+    finally:
+        click.echo(f"== {name} took {time.monotonic() - started:.0f} s")
     return "passed"
 
 

@@ -38,6 +38,7 @@ def test_a_missing_module_or_dashboard_is_named(tmp_path, left_out):
         (NotRunError("no Prometheus"), "not run: no Prometheus", 0),
         (AssertionError("no dashboards"), "FAILED", 1),
         (subprocess.CalledProcessError(1, "pegel"), "FAILED", 1),
+        (TimeoutError("wait 7"), "FAILED", 1),
         (pytest.skip.Exception("no namespaces"), "FAILED", 1),
     ],
 )
