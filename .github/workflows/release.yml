@@ -31,12 +31,12 @@ jobs:
         run: |
           python -m pip install build
           PEGEL_COMPILE=0 python -m build
-      - name: Install the wheel, and start it
+      - name: Install the wheel, and test it
         run: |
           python -m venv "$RUNNER_TEMP/installed"
           "$RUNNER_TEMP/installed/bin/pip" install dist/*.whl
-          cd "$RUNNER_TEMP"
-          installed/bin/pegel --version | grep -F "${GITHUB_REF_NAME#v}"
+          "$RUNNER_TEMP/installed/bin/pegel" --version | grep -F "${GITHUB_REF_NAME#v}"
+          "$RUNNER_TEMP/installed/bin/python" -m dev.release_gate.smoke
       - uses: actions/upload-artifact@v7
         with: {name: packages, path: dist}
 
@@ -52,11 +52,12 @@ jobs:
         with: {name: packages, path: dist}
       - uses: actions/setup-python@v6
         with: {python-version: "3.13"}
-      - name: Build a wheel for each Python, install it, and see that it is compiled
+      - name: Build a wheel for each Python, install it, and test it
         env:
           CIBW_ENVIRONMENT: PEGEL_COMPILE=1
           CIBW_SKIP: "*-musllinux_* cp3??t-*"
-          CIBW_TEST_COMMAND: pegel --version | grep -F compiled
+          # {project} is the unpacked sdist. Its packages are in subfolders, so they cannot hide the wheel's.
+          CIBW_TEST_COMMAND: pegel --version | grep -F compiled && cd {project} && python -m dev.release_gate.smoke
         run: |
           python -m pip install cibuildwheel
           python -m cibuildwheel --output-dir wheels dist/*.tar.gz

@@ -14,9 +14,9 @@ def package_folders(checkout: Path) -> list[Path]:
     return [checkout / package for package in wheel["packages"]]
 
 
-def missing_files(wheel: Path, checkout: Path) -> list[str]:
-    """The files of a clean checkout's packages that the wheel lacks."""
-    expected = {
+def expected_files(checkout: Path) -> set[str]:
+    """The files of a clean checkout's packages, by their paths in a wheel."""
+    return {
         Path(folder, name).relative_to(package.parent).as_posix()
         for package in package_folders(checkout)
         # Dashboards and alert rules are behind links.
@@ -24,5 +24,8 @@ def missing_files(wheel: Path, checkout: Path) -> list[str]:
         for name in names
         if not name.endswith(".pyc")
     }
+
+
+def missing_files(wheel: Path, checkout: Path) -> list[str]:
     with zipfile.ZipFile(wheel) as archive:
-        return sorted(expected - set(archive.namelist()))
+        return sorted(expected_files(checkout) - set(archive.namelist()))

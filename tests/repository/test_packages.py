@@ -115,9 +115,10 @@ def test_an_installed_package_has_everything(
 ) -> None:
     run(pythons()[version], "-m", "venv", "venv", at=tmp_path)
     python, pegel = tmp_path / "venv" / "bin" / "python", tmp_path / "venv" / "bin" / "pegel"
-    run(python, "-m", "pip", "install", "--quiet", "pytest", wheels["checkout"], at=tmp_path)
+    run(python, "-m", "pip", "install", "--quiet", wheels["checkout"], at=tmp_path)
+    run(python, "-m", "dev.release_gate.smoke", at=wheels["checkout"].parents[1] / "clone")
     # As messages advise. pip takes the extras of the installed package, and needs none on PyPI.
-    run(python, "-m", "pip", "install", "--quiet", "pegel[tls]", at=tmp_path)
+    run(python, "-m", "pip", "install", "--quiet", "pytest", "pegel[tls]", at=tmp_path)
     version = wheels["checkout"].name.split("-")[1]
     assert f"{version} (interpreted)" in run(pegel, "--version", at=tmp_path)
     run(python, "-c", _PAGE, at=tmp_path)
