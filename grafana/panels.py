@@ -163,10 +163,26 @@ def _options(panel: Panel) -> Json:
 
 
 def _text_if_empty(panel: Panel) -> str:
-    if any(not query.silent or query.expr.startswith("0 * ") for query in panel.queries):
+    if any(not query.silent or query.is_zero_line for query in panel.queries):
         return "unknown"
     # A rate is also empty if the scrapes are too far apart.
     return "no data" if any(RATE in query.expr for query in panel.queries) else "none reported"
+
+
+def _unlisted_zero_lines(panel: Panel) -> list[Json]:
+    """Return overrides that give each line at 0 a neutral colour, and name it only in tooltips.
+
+    A legend covers the whole time range, so it would list "no errors" beside the errors.
+    """
+    properties = [
+        {"id": "custom.hideFrom", "value": {"legend": True, "tooltip": False, "viz": False}},
+        {"id": "color", "value": {"mode": "fixed", "fixedColor": "text"}},
+    ]
+    return [
+        {"matcher": {"id": "byName", "options": query.legend}, "properties": properties}
+        for query in panel.queries
+        if query.is_zero_line
+    ]
 
 
 def _field_config(panel: Panel) -> Json:
@@ -186,7 +202,7 @@ def _field_config(panel: Panel) -> Json:
         "noValue": _text_if_empty(panel),
     }
     if panel.kind != "table":
-        return {"defaults": defaults | of_values, "overrides": []}
+        return {"defaults": defaults | of_values, "overrides": _unlisted_zero_lines(panel)}
     if panel.limits:
         of_values["custom.cellOptions"] = {"type": "color-background", "mode": "basic"}
     # As a default, the unit would also apply to labels that look like numbers.

@@ -16,12 +16,14 @@ SAME_NODE = "on (cluster, job, instance)"
 class Query:
     """``silent``: why it returns nothing while all is well; empty where it always has data.
 
-    In a table, ``legend`` is the heading of the values.
+    In a table, ``legend`` is the heading of the values. ``is_zero_line`` marks the line that
+    ``or_none`` adds.
     """
 
     expr: str
     legend: str = ""
     silent: str = ""
+    is_zero_line: bool = False
 
 
 def q(expr: str, legend: str = "", silent: str = "") -> Query:
@@ -88,4 +90,4 @@ def or_none(expr: str, legend: str, nothing: str, unless: str = "") -> tuple[Que
         counter = f"pegel_event_loop_busy_seconds_total{{{NODES}}}"
         doubts.append(f"{counter} unless rate({counter}{RATE})")
     zero = f"0 * ({ALL_LEADERS_REPORT})" + "".join(f" unless on () ({one})" for one in doubts)
-    return Query(expr, legend, nothing), Query(zero, nothing, "there are series")
+    return Query(expr, legend, nothing), Query(zero, nothing, "there are series", is_zero_line=True)

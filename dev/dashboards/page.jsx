@@ -31,7 +31,7 @@ function fieldOptions(custom) {
   const standard = ["unit", "min", "max", "decimals", "thresholds", "mappings", "color", "noValue"];
   return new Data.FieldConfigOptionsRegistry(() => [
     ...standard.map((path) => option(path, false)),
-    ...["cellOptions", ...Object.keys(custom)].map((path) => option(path, true)),
+    ...["cellOptions", "hideFrom", ...Object.keys(custom)].map((path) => option(path, true)),
   ]);
 }
 

@@ -16,7 +16,7 @@ import pytest
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from grafana.boards import BOARDS
 from grafana.generate import dashboards, files
-from grafana.panels import PER_SECOND, RECORDS, UNKNOWN_COLOUR, Dashboard, Panel
+from grafana.panels import PER_SECOND, RECORDS, UNKNOWN_COLOUR, Dashboard, Panel, panel_json
 from grafana.programs import ROOT
 from pegel.metrics.clients import CLIENTS
 from pegel_bench.report.declared import BENCH
@@ -200,6 +200,20 @@ def test_no_tile_shows_an_old_value_or_is_green_without_one() -> None:
                 assert all(target["instant"] for target in panel["targets"])
                 assert defaults["thresholds"]["steps"][0]["color"] == UNKNOWN_COLOUR
                 assert defaults["noValue"] == "unknown"
+
+
+def test_no_legend_lists_a_line_that_stands_for_no_series() -> None:
+    unlisted = set()
+    for _, panel in _panels():
+        hidden = {
+            override["matcher"]["options"]
+            for override in panel_json(panel, 1, 0, 0)["fieldConfig"]["overrides"]
+            for one in override["properties"]
+            if one["id"] == "custom.hideFrom" and one["value"]["legend"]
+        }
+        assert hidden == {query.legend for query in panel.queries if query.expr.startswith("0 * ")}
+        unlisted |= hidden
+    assert "no errors" in unlisted
 
 
 def test_nodes_are_called_by_their_ids_and_only_counters_have_rates() -> None:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from dev.dashboards.drawing import Drawn
 from grafana.panels import UNKNOWN_COLOUR
 
+_ZERO_LINES = {"no errors", "no topics", "none", "none reported"}  # drawn, but in no legend
 Value = float | tuple[float, float]  # exactly, or from and to
 POSITIVE, ANY = (1e-12, math.inf), (0.0, math.inf)
 
@@ -33,10 +34,12 @@ class Series:
     def matches(self, drawn: Drawn) -> bool:
         wanted = {} if self.others is None else dict.fromkeys(drawn.values, self.others)
         wanted |= self.named
+        listed = self.named.keys() - _ZERO_LINES
         return (
             wanted.keys() == drawn.values.keys()
             and all(fits(drawn.values[name], value) for name, value in wanted.items())
-            and (not self.named or any(name in drawn.text for name in self.named))  # tables scroll
+            and (not listed or any(name in drawn.text for name in listed))  # tables scroll
+            and not any(name in drawn.text for name in self.named.keys() & _ZERO_LINES)
             and fits(sum(drawn.values.values()), self.total)
         )
 
