@@ -1,7 +1,8 @@
 """Draws every dashboard into pictures/dashboards, as pictures and text.
 
 By default, a cluster first goes through six phases, from idle to dead and back, which takes eight
-minutes. Needs npm and Chromium.
+minutes. The README's picture has a scenario of its own, a plain failover of four minutes.
+Needs npm and Chromium.
 """
 
 from __future__ import annotations
@@ -16,15 +17,13 @@ from typing import TYPE_CHECKING
 
 from dev.dashboards import drawing, scenario
 from dev.install_programs import install
-from grafana.boards import CLUSTER
+from grafana.boards.cluster import CLUSTER
 from grafana.programs import ROOT
 
 if TYPE_CHECKING:
     from playwright.sync_api import Page
 
 OUTPUT = ROOT / "pictures" / "dashboards"
-_DATA = OUTPUT / "prometheus"
-_PLAYED = _DATA / "played.json"
 _README_PICTURE = ROOT / "docs" / "images" / "dashboard.webp"
 _FIRST_SCREEN_ROWS = 28
 
@@ -34,10 +33,13 @@ def main() -> None:
     source = parser.add_mutually_exclusive_group()
     source.add_argument("--prometheus", metavar="URL", help="draw what this Prometheus has now")
     source.add_argument("--again", action="store_true", help="use the data of the last scenario")
-    parser.add_argument("--phase", choices=scenario.PHASES, action="append", help="draw only this")
-    parser.add_argument("--readme", action="store_true", help="also replace the README's picture")
+    part = parser.add_mutually_exclusive_group()
+    part.add_argument("--phase", choices=scenario.PHASES, action="append", help="draw only this")
+    part.add_argument("--readme", action="store_true", help="only replace the README's picture")
     options = parser.parse_args()
-    if options.again and not _PLAYED.exists():
+    data = OUTPUT / ("prometheus-failover" if options.readme else "prometheus")
+    played = data / "played.json"
+    if options.again and not played.exists():
         parser.error("no scenario has been played yet: leave --again out")
     if options.prometheus and (options.phase or options.readme):
         parser.error("--phase and --readme need the scenario: leave --prometheus out")
@@ -49,16 +51,18 @@ def main() -> None:
             drawing.draw_all(page, options.prometheus, int(time.time()), OUTPUT / "now")
     else:
         if not options.again:
-            shutil.rmtree(_DATA, ignore_errors=True)
-            _PLAYED.write_text(json.dumps(asdict(scenario.play(_DATA))))
-        ends = json.loads(_PLAYED.read_text())["ends"]
-        with scenario.recorded(_DATA) as stack, drawing.opened(html) as page:
-            for phase in options.phase or ends:
-                drawing.draw_all(page, stack.url, ends[phase], OUTPUT / phase)
+            shutil.rmtree(data, ignore_errors=True)
+            play = scenario.play_failover if options.readme else scenario.play
+            played.write_text(json.dumps(asdict(play(data))))
+        ends = json.loads(played.read_text())["ends"]
+        with scenario.recorded(data) as stack, drawing.opened(html) as page:
             if options.readme:
-                drawing.draw(page, CLUSTER, stack.url, ends["one-dead"], minutes=4)
+                drawing.draw(page, CLUSTER, stack.url, ends["one-dead"], scenario.FAILOVER_MINUTES)
                 _README_PICTURE.write_bytes(_first_screen(page))
-    print(f"wrote {OUTPUT}")
+            else:
+                for phase in options.phase or ends:
+                    drawing.draw_all(page, stack.url, ends[phase], OUTPUT / phase)
+    print(f"wrote {_README_PICTURE if options.readme else OUTPUT}")
 
 
 def _first_screen(page: Page) -> bytes:

@@ -15,7 +15,7 @@ from typing import Any
 from prometheus_client import CollectorRegistry, start_http_server
 
 import pegel
-from dev.dashboards.shop import GROUP, Shop
+from dev.dashboards.shop import GROUP, TOPIC, Shop
 from dev.dashboards.source import STEP
 from dev.support.node import free_port
 from dev.support.prometheus import Stack
@@ -27,6 +27,10 @@ SPEED = 10
 # Seconds for each phase: until its rates have settled, and its slowest alert has begun or ended.
 PHASES = {"idle": 40, "steady": 65, "stuck": 115, "one-dead": 80, "all-dead": 75, "recovered": 110}
 OFFSETS_PARTITIONS = 3
+# A plain failover is drawn for this long, with the kill in the middle.
+FAILOVER_MINUTES = 3
+_WARM_UP_SECONDS = 40
+_SETTINGS = {"offsets.topic.num.partitions": str(OFFSETS_PARTITIONS)}
 _PEGEL = (sys.executable, "-m", "pegel")
 
 
@@ -52,9 +56,8 @@ class Played:
 def play(folder: Path) -> Played:
     """Takes eight minutes, and leaves Prometheus' data in ``folder``."""
     folder.mkdir(parents=True)
-    settings = {"offsets.topic.num.partitions": str(OFFSETS_PARTITIONS)}
     with ExitStack() as running:
-        cluster = running.enter_context(LocalCluster(3, settings=settings))
+        cluster = running.enter_context(LocalCluster(3, settings=_SETTINGS))
         centre = running.enter_context(LocalCluster(1))
         routes = folder / "mirror.toml"
         routes.write_text(
@@ -79,18 +82,32 @@ def play(folder: Path) -> Played:
     return played
 
 
+def play_failover(folder: Path) -> Played:
+    """Kill one leader under a healthy load, and leave Prometheus' data in ``folder``.
+
+    The only phase is "one-dead". Alerts wait for their real times.
+    """
+    half = FAILOVER_MINUTES * 60 // 2
+    with LocalCluster(3, settings=_SETTINGS) as cluster:
+        targets = {"pegel": [node.http for node in cluster.nodes.values()]}
+        shop = Shop(cluster.bootstrap, has_refused_client=False)
+        with Stack(folder, targets, scrape_seconds=STEP), shop.running():
+            _wait("steady", _WARM_UP_SECONDS + half)
+            victim = cluster.leader_of(TOPIC, 0)
+            cluster.kill(victim)
+            return Played(ends={"one-dead": _wait("one-dead", half)}, victim=victim)
+
+
 @contextmanager
 def recorded(folder: Path) -> Iterator[Stack]:
-    """Serve what Prometheus saw in ``play``."""
+    """Serve what Prometheus saw in a scenario."""
     with Stack(folder, {}, scrape_seconds=STEP) as stack:
         yield stack
 
 
 def _go_through_phases(cluster: LocalCluster, played: Played) -> None:
     def stay(phase: str) -> None:
-        print(f"{phase}: {PHASES[phase]} s", flush=True)
-        end = played.ends[phase] = (int(time.time()) + PHASES[phase]) // STEP * STEP
-        time.sleep(end + 1 - time.time())
+        played.ends[phase] = _wait(phase, PHASES[phase])
         if phase != "all-dead":
             played.controllers[phase] = cluster.active_controller()
 
@@ -110,6 +127,14 @@ def _go_through_phases(cluster: LocalCluster, played: Played) -> None:
         cluster.restart(*cluster.nodes)
         shop.is_stuck = False
         stay("recovered")
+
+
+def _wait(phase: str, seconds: int) -> int:
+    """Let a phase pass, and return its end in Unix seconds, rounded down to a step."""
+    print(f"{phase}: {seconds} s", flush=True)
+    end = (int(time.time()) + seconds) // STEP * STEP
+    time.sleep(end + 1 - time.time())
+    return end
 
 
 def _free_address() -> str:

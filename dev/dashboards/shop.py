@@ -22,8 +22,9 @@ _MAX_BACKLOG_SECONDS = 5.0  # after an outage, the load goes on at its usual rat
 
 
 class Shop:
-    def __init__(self, bootstrap: str) -> None:
+    def __init__(self, bootstrap: str, *, has_refused_client: bool = True) -> None:
         self.is_stuck = False
+        self._has_refused_client = has_refused_client
         self._bootstrap = bootstrap
         self._stopped = Event()
 
@@ -33,7 +34,9 @@ class Shop:
         with pegel.Client(self._bootstrap) as client:
             client.create_topic(TOPIC, partitions=PARTITIONS, replication=3, config=config)
         with ThreadPoolExecutor() as pool:
-            tasks = [pool.submit(work) for work in (self._write, self._write_too_much, self._read)]
+            tasks = [pool.submit(work) for work in (self._write, self._read)]
+            if self._has_refused_client:
+                tasks.append(pool.submit(self._write_too_much))
             try:
                 yield
             finally:

@@ -1,6 +1,7 @@
 """The picture of the live page in the README: ``make tool NAME=page-picture``.
 
-A real cluster under load, two seconds after one of its brokers was killed.
+A real cluster under load, some seconds after one of its brokers was killed. The link to the page's
+other language needs a Chinese font, such as Debian's ``fonts-wqy-microhei``.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from pegel.testing import LocalCluster
 
 TARGET = Path(__file__).resolve().parents[2] / "docs/images/live-page.webp"
 TOPICS = {"orders": 2, "payments": 1}
-WIDTH, HEIGHT = 1280, 720
+WIDTH, HEIGHT = 1280, 850
 # Browsers write smaller pictures than any library that we have.
 _SMALLER = """async (png) => {
   const image = new Image();
@@ -61,6 +62,8 @@ def main() -> None:
             cluster.kill(cluster.leader_of("orders", 0))
             page.locator(".broker.gone").wait_for()
             time.sleep(8)
+            # A check that the kill has interrupted is reported until its next turn.
+            page.get_by_text("Could not check").first.wait_for(state="hidden")
             taken = base64.b64encode(page.screenshot()).decode()
             blank = browser.new_page()
             TARGET.write_bytes(base64.b64decode(blank.evaluate(_SMALLER, taken)))
