@@ -158,7 +158,8 @@ def test_the_summary_has_nine_rows_and_a_link_for_each_loss_even_if_pegel_loses_
     rows = [line for line in page.splitlines() if line.startswith("|")][2:]
     assert len(rows) == 9
     assert re.findall(r"acks=(\w+)", "".join(rows[:3])) == ["0", "1", "all"]
-    assert len(set(re.findall(r"\[(.+)\]\(.+#", page))) == len(FIGURES)
+    links = dict(re.findall(r"\[(.+)\]\(.+#[\w-]+\)(?: \((\d+) comparisons)?", page))
+    assert sum(int(count or 1) for count in links.values()) == len(FIGURES)
 
 
 @pytest.mark.parametrize("worst", ["tools-write-cpu", "start"])
@@ -260,6 +261,12 @@ def test_the_summary_has_every_figure_in_which_pegel_loses():
     text = tables.table([BY_KEY["read"], BY_KEY["tools-write-cpu"]], result)
     assert "**1.5 × slower**" in text
     assert "**2.0 × more**" in text
+
+
+def test_the_summary_names_variants_of_a_loss_once():
+    moves = "history-move-s_per_gb", "history-far-move-s_per_gb"
+    result = result_with(**dict.fromkeys(moves, ([9.0], [3.0])))
+    assert re.search(r"loses at \[moving replicas\]\S+ \(2 comparisons\)\.$", tables.tally(result))
 
 
 def test_a_close_result_is_not_told_in_pegels_favour():

@@ -91,7 +91,7 @@ class Figure:
         scale: converts that value to ``unit``.
         better, worse: the words for a system whose figure is better or worse.
         is_headline: it is a row of the README's table.
-        phrase: its name in a sentence, if the title does not fit there.
+        phrase: its name in a sentence, if the title does not fit there. Variants share one.
     """
 
     key: str
@@ -194,7 +194,7 @@ def _history(load: str, name: str, unit: str, title: str, phrase: str) -> Figure
 
 
 def _move(load: str, what: str) -> Figure:
-    return _history(load, "s_per_gb", "s/GB", f"moving a replica of {what}", f"moving {what}")
+    return _history(load, "s_per_gb", "s/GB", f"moving a replica of {what}", "moving replicas")
 
 
 def _live_write(load: str, beside: str) -> Figure:

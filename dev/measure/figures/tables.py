@@ -85,13 +85,19 @@ def tally(result: Result) -> str:
         f"({counts[_Outcome.OVERLAPPING]}), or the rounds vary too much to decide "
         f"({counts[_Outcome.UNDECIDED]})."
     )
-    links = [
+    losses = Counter(
         f"[{figure.phrase or figure.title}]({_PAGE}#{SECTIONS[name]})"
         for name, figures in TABLES.items()
         for figure in _measured(figures, result)
         if _loses(figure, result)
-    ]
-    return f"{text}\nPegel loses at " + ";\n".join(links) + "." if links else text
+    )
+    if not losses:
+        return text
+    *others, last = (
+        link if count == 1 else f"{link} ({count} comparisons)" for link, count in losses.items()
+    )
+    listed = ",\n".join(others) + f" and\n{last}" if others else last
+    return f"{text}\nPegel loses at {listed}."
 
 
 def _outcome(figure: Figure, result: Result) -> _Outcome:
