@@ -92,7 +92,8 @@ def build(target: Path) -> None:
     with TemporaryDirectory() as name:
         folder = Path(name)
         _copy_pages(folder / "docs")
-        shutil.copyfile(_HERE / "site.css", folder / "docs" / "site.css")
+        for asset in "site.css", "site.js":
+            shutil.copyfile(_HERE / asset, folder / "docs" / asset)
         settings = (_HERE / "site.yml").read_text()
         (folder / "mkdocs.yml").write_text(f"{settings}nav: {json.dumps(_navigation())}\n")
         command = [sys.executable, "-m", "zensical", "build", "--strict"]

@@ -3,6 +3,7 @@ site_name: Pegel
 site_description: A Kafka-compatible partitioned, replicated log in Python
 use_directory_urls: false
 extra_css: [site.css]
+extra_javascript: [site.js]
 theme:
   font: false # nothing is loaded from other hosts
   features: [navigation.footer, navigation.sections, search.highlight]
