@@ -52,6 +52,8 @@ from pegel_broker.node.node import Node
 M = TypeVar("M", bound=Message)
 TIMEOUT = 180.0  # only a failing test reaches it
 NO_ID = UUID(int=0)
+# Creating the 50 partitions of an internal topic would take most of a short test's time.
+_FEW_PARTITIONS = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3"}
 
 
 _held: deque[Ports] = deque()
@@ -191,7 +193,7 @@ async def running_node(**settings: object) -> AsyncIterator[NodeUnderTest]:
         controllers={1: ("127.0.0.1", free_port())},
         listen=(host, 0),
         http=("127.0.0.1", 0) if pages else None,
-        settings={k.replace("_", "."): _text(v) for k, v in settings.items()},
+        settings=_FEW_PARTITIONS | {k.replace("_", "."): _text(v) for k, v in settings.items()},
         encrypts_clients=only_tls,
         encrypts_controllers=only_tls,
         encrypts_pages=only_tls,

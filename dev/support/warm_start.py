@@ -3,7 +3,8 @@
 A test suite starts some hundred commands and nodes, and each would spend half a second of processor
 time on imports. The result is equivalent: a child of this process, with the arguments, streams,
 working directory, umask and environment that ``Popen`` was given. With
-``executable=sys.executable``, a process is started normally.
+``executable=sys.executable``, a process is started normally. The bench's load generators are
+forked too, if the bench runs in the test's own process.
 """
 
 from __future__ import annotations
@@ -24,14 +25,16 @@ import threading
 import time
 from collections.abc import Mapping
 from contextlib import suppress
+from functools import cache
 from importlib import import_module
 from importlib.metadata import entry_points
 from typing import Any
 
-_COMMAND = [sys.executable, "-m", "pegel"]
+_COMMANDS = [[sys.executable, "-m", module] for module in ("pegel", "pegel_bench.load.worker")]
 # What commands import only after parsing their arguments.
 _LATE = (
     "pegel.client",
+    "pegel_tools.health.diagnosis",
     "pegel_tools.health.explain",
     "pegel_tools.balance",
     "pegel_broker.config.server_properties",
@@ -40,6 +43,9 @@ _LATE = (
     "pegel_broker.node.run",
     "uvloop",
 )
+# The APIs whose codecs most commands and nodes would generate.
+_COMMON_APIS = ("API_VERSIONS", "METADATA", "PRODUCE", "FETCH", "LIST_OFFSETS", "FIND_COORDINATOR",
+                "CREATE_TOPICS", "DESCRIBE_CLUSTER", "DESCRIBE_CONFIGS")  # fmt: skip
 _ADOPT = 36  # prctl: PR_SET_CHILD_SUBREAPER
 _ENVIRONMENT = dict(os.environ)  # before any test changes it
 _start_cold = getattr(subprocess.Popen, "_execute_child", None)
@@ -61,6 +67,7 @@ def _start(popen: Any, *given: Any) -> None:
     mask = os.umask(0)
     os.umask(mask)
     request = {
+        "module": asked["args"][2],
         "arguments": asked["args"][3:],
         "environment": environment,
         "mask": mask,
@@ -85,7 +92,7 @@ def _is_usual(asked: Mapping[str, Any], environment: Mapping[str, str]) -> bool:
     args = asked["args"]
     return (
         not isinstance(args, str | bytes | os.PathLike)
-        and list(args[:3]) == _COMMAND
+        and list(args[:3]) in _COMMANDS
         and all(asked[name] == value for name, value in _USUAL.items())
         and _python(environment) == _python(_ENVIRONMENT)
     )
@@ -142,6 +149,21 @@ def _nursery() -> _Nursery:
 
 
 # -- in the preloaded process
+
+
+def _preload() -> None:
+    """Do once what each command would do: find the commands, import them, and generate codecs."""
+    from pegel.protocol.api_keys import APIS, ApiKey
+    from pegel.protocol.compiler import struct_codec
+    from pegel.protocol.messages import REQUESTS, RESPONSES
+    from pegel_tools.cli import group
+
+    group.entry_points = find = cache(entry_points)  # type: ignore[attr-defined]
+    for module in (*(point.module for point in find(group="pegel.commands")), *_LATE):
+        import_module(module)
+    for key in (ApiKey[name] for name in _COMMON_APIS):
+        for messages in REQUESTS, RESPONSES:
+            struct_codec(messages[key], APIS[key].max_version)
 
 
 def _next(way: socket.socket) -> dict[str, Any]:
@@ -215,14 +237,14 @@ def _end(code: object) -> None:
 
 
 if __name__ == "__main__":
-    for module in (*(p.module for p in entry_points(group="pegel.commands")), *_LATE):
-        with suppress(Exception):  # the command will report that
-            import_module(module)
+    with suppress(Exception):  # the command will report that
+        _preload()
     gc.collect()
     gc.freeze()
-    _become(_next(socket.socket(fileno=int(sys.argv[1]))))
+    wanted = _next(socket.socket(fileno=int(sys.argv[1])))
+    _become(wanted)
     try:
-        runpy.run_module("pegel", run_name="__main__", alter_sys=True)
+        runpy.run_module(wanted["module"], run_name="__main__", alter_sys=True)
     except SystemExit as end:
         _end(end.code)
         raise

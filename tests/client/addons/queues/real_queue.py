@@ -48,7 +48,10 @@ def crash(client: pegel.AsyncClient) -> None:
 
 @asynccontextmanager
 async def real_queue() -> AsyncIterator[RealQueue]:
-    async with asyncio.timeout(120), running_node() as node:
+    async with (
+        asyncio.timeout(120),
+        running_node(share_coordinator_state_topic_num_partitions=3) as node,
+    ):
         assert node.node.addresses.client is not None
         host, port = node.node.addresses.client
         async with pegel.AsyncClient(f"{host}:{port}") as client:

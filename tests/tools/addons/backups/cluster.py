@@ -23,7 +23,7 @@ async def new_cluster(
     clock: Clock | None = None, **settings: object
 ) -> AsyncIterator[pegel.AsyncClient]:
     """A client of a node with an in-memory disk."""
-    async with running_node(**settings) as node:
+    async with running_node(share_coordinator_state_topic_num_partitions=3, **settings) as node:
         assert node.node.addresses.client is not None
         host, port = node.node.addresses.client
         async with pegel.AsyncClient(f"{host}:{port}", clock=clock) as client:
