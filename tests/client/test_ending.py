@@ -9,6 +9,7 @@ from contextlib import asynccontextmanager, suppress
 import pytest
 
 import pegel
+from dev.support.tiers import marked
 from pegel.cluster.ending import is_failure
 from tests.client.consumer.simulated import protocols, read, simulated
 
@@ -50,7 +51,7 @@ async def _importing(site, way, **options):
                     gc.collect()
 
 
-@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("way", marked(WAYS, pytest.mark.ci, except_for=["client's block"]))
 @simulated
 async def test_records_outlast_an_outage_at_a_normal_end(site, caplog, way):
     async with _importing(site, way):

@@ -72,7 +72,7 @@ async def _derived(log: PartitionLog, times: list[int]) -> dict[str, object]:
     }
 
 
-@pytest.mark.parametrize("seed", quick_first(range(1_000), quick=25, ci=125))
+@pytest.mark.parametrize("seed", quick_first(range(1_000), quick=10, ci=140))
 async def test_a_leader_a_follower_and_a_rebuild_agree(seed: int) -> None:
     r = Random(seed)
     settings = config(draw_settings(r) | {"segment.bytes": r.choice((600, 1 << 20))})

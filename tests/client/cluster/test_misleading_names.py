@@ -10,6 +10,7 @@ import pytest
 
 import pegel
 from dev.support.fake_broker import FakeCluster
+from dev.support.tiers import marked
 from pegel.runtime.addresses import Address
 from tests.client.consumer.simulated import simulated
 
@@ -61,7 +62,7 @@ def _service(*fates):
 
 
 @pytest.mark.parametrize("dead", [[DROPPED], [UNANSWERED], [DROPPED, UNANSWERED, REFUSED, DROPPED]])
-@pytest.mark.parametrize("first", ["list", "send"])
+@pytest.mark.parametrize("first", marked(["list", "send"], pytest.mark.ci, except_for=["send"]))
 @simulated
 async def test_a_client_gets_past_dead_brokers_behind_a_service(site, dead, first):
     network = Misleading(site, _service(*dead, "n1"))
@@ -158,7 +159,9 @@ CALLS = {
 }
 
 
-@pytest.mark.parametrize("call", CALLS)
+@pytest.mark.parametrize(
+    "call", marked(CALLS, pytest.mark.ci, except_for=["send", "join", "delete"])
+)
 @simulated
 async def test_a_client_recovers_when_names_have_led_to_other_brokers(site, call):
     await site.client.create_topic("single", partitions=1, replication=1)

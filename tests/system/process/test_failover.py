@@ -18,6 +18,7 @@ from dev.support.processes import (
     send_produce,
     until_in_sync,
 )
+from dev.support.tiers import marked
 from dev.support.waiting import wait_until
 from pegel.protocol.errors import ErrorCode
 from pegel.testing import LocalCluster
@@ -65,7 +66,14 @@ def _answer(cluster: LocalCluster, topic: str, value: bytes, acks: int) -> int:
     return answers[-1]
 
 
-@pytest.mark.parametrize("who", ["leader", "leader and active controller"])
+@pytest.mark.parametrize(
+    "who",
+    marked(
+        ["leader", "leader and active controller"],
+        pytest.mark.ci,
+        except_for=["leader and active controller"],
+    ),
+)
 def test_killing_a_leader_loses_nothing(cluster: LocalCluster, who: str) -> None:
     active = cluster.active_controller()
     others = [node_id for node_id in cluster.nodes if node_id != active]

@@ -8,6 +8,7 @@ import pytest
 
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import story
+from dev.support.tiers import marked
 from pegel.admin import listings
 from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
@@ -95,7 +96,9 @@ def test_a_moving_coordinator_hides_no_group_and_no_transaction(monkeypatch):
 
 
 @pytest.mark.parametrize("node", [1, *(pytest.param(n, marks=pytest.mark.ci) for n in (2, 3))])
-@pytest.mark.parametrize("failure", ["kill", "power_off"])
+@pytest.mark.parametrize(
+    "failure", marked(["kill", "power_off"], pytest.mark.ci, except_for=["power_off"])
+)
 def test_calls_that_only_read_outlast_the_death_of_a_broker(failure, node):
     with _in_use() as told:
         admin, wait = told.client.admin, {"timeout": 15.0}

@@ -139,7 +139,7 @@ async def _explain_topic(client):
 
 FAILURES = [
     ErrorCode.UNKNOWN_SERVER_ERROR,
-    "timeout",
+    pytest.param("timeout", marks=pytest.mark.ci),
     pytest.param("disconnect", marks=pytest.mark.ci),
 ]
 

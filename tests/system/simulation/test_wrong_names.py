@@ -15,7 +15,7 @@ from dev.simulation.cluster.names import OTHER_PROGRAM, UNUSED_ADDRESS, Answer
 from dev.simulation.cluster.plan import WRONG_NAMES_FROM
 from dev.simulation.cluster.simulate import simulate
 from dev.simulation.cluster.story import Story, begin_story, story
-from dev.support.tiers import quick_first
+from dev.support.tiers import marked, quick_first
 from pegel.errors import PegelError
 from pegel.protocol.messages.describe_cluster import DescribeClusterRequest
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
@@ -78,7 +78,9 @@ def _lead_elsewhere(told: Story) -> None:
         told.pass_time(1.0)
 
 
-@pytest.mark.parametrize("older", ["none", "caller", "called"])
+@pytest.mark.parametrize(
+    "older", marked(["none", "caller", "called"], pytest.mark.ci, except_for=["none"])
+)
 def test_nodes_that_got_each_others_addresses_recover_once_the_names_are_right(older: str) -> None:
     """Either end of a link between controllers notices, because the other may be older."""
     check = hello.HelloRequest.is_for_another
@@ -279,6 +281,6 @@ def test_a_killed_leader_is_still_replaced_at_once() -> None:
         assert told.leader not in {leader, -1}
 
 
-@pytest.mark.parametrize("number", quick_first(range(20), quick=1, ci=4))
+@pytest.mark.parametrize("number", quick_first(range(20), quick=0, ci=5))
 def test_random_histories_with_wrong_names_keep_all_guarantees(number: int) -> None:
     assert not simulate(WRONG_NAMES_FROM + number).violations

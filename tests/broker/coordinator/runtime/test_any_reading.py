@@ -139,7 +139,7 @@ def _group_tables(loaded: Cluster) -> dict[str, object]:
     return tables
 
 
-@pytest.mark.parametrize("seed", quick_first(range(100), quick=2, ci=11))
+@pytest.mark.parametrize("seed", quick_first(range(100), quick=1, ci=12))
 def test_groups_of_all_kinds_and_their_offsets(seed: int) -> None:
     random = Random(seed)
     history = GroupHistory(random)

@@ -13,11 +13,11 @@ from dev.simulation.raft.__main__ import again
 from dev.simulation.raft.simulator import run
 from dev.support.tiers import quick_first
 
-SEEDS, CHUNK = 2_000, 50
+SEEDS, CHUNK = 2_000, 25
 ROOT = Path(__file__).resolve().parents[4]
 
 
-@pytest.mark.parametrize("first", quick_first(range(0, SEEDS, CHUNK), quick=1, ci=3))
+@pytest.mark.parametrize("first", quick_first(range(0, SEEDS, CHUNK), quick=1, ci=7))
 def test_random_histories_keep_all_invariants(first: int) -> None:
     for seed in range(first, first + CHUNK):
         try:
