@@ -16,7 +16,7 @@ from dev.support.asking import ask_page
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 
-pytestmark = [pytest.mark.process, pytest.mark.nightly]
+pytestmark = pytest.mark.process
 
 
 def _break_and_mend(address: str, login: str = "", trusted: str | None = None) -> None:
@@ -64,6 +64,7 @@ def _counts(address: str, login: str) -> bool:
         return False
 
 
+@pytest.mark.nightly
 def test_nodes_with_tls_can_be_broken_by_clients_with_and_without_it() -> None:
     with LocalCluster(brokers=1, tls=True) as cluster:
         assert ask_page(cluster.page, "about") == {"workshop": True, "access": "change"}
@@ -71,6 +72,7 @@ def test_nodes_with_tls_can_be_broken_by_clients_with_and_without_it() -> None:
         _break_and_mend(encrypted, trusted=cluster.authority)
 
 
+@pytest.mark.nightly
 def test_with_certificates_only_there_is_no_fault_page(tmp_path: Path) -> None:
     """Every user of the machine could use it."""
     command = [
@@ -99,6 +101,7 @@ def test_with_certificates_only_there_is_no_fault_page(tmp_path: Path) -> None:
     assert up.returncode == 0
 
 
+@pytest.mark.nightly
 def test_tests_are_told_that_there_is_no_fault_page() -> None:
     with LocalCluster(brokers=1, tls=True, settings={"ssl.client.auth": "requested"}) as cluster:
         assert cluster.page == ""

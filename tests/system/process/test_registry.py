@@ -31,7 +31,7 @@ from pegel_tools.addons.registry.metrics import REGISTRY
 from pegel_tools.cli.main import pegel as command
 from tests.system.process.command import pegel_command
 
-pytestmark = [pytest.mark.process, pytest.mark.ci]
+pytestmark = pytest.mark.process
 
 PAGE = "guides/schema-registry.md"
 SERVER_PAGE = (PAGES / "guides/schema-registry-server.md").read_text()
@@ -79,6 +79,7 @@ def test_the_manual_leads_to_an_evolved_record_on_the_page(
         RegistryClient(url).ask("GET /")
 
 
+@pytest.mark.ci
 def test_a_missing_extra_says_what_to_install(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -89,6 +90,7 @@ def test_a_missing_extra_says_what_to_install(
         assert (done.exit_code, "pip install 'pegel[schemas]'" in done.stderr) == (1, True)
 
 
+@pytest.mark.ci
 def test_a_port_in_use_is_reported_before_anything_starts(tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         words = ["up", "--base-port", "0", "--data-dir", str(tmp_path / "new")]
@@ -179,6 +181,7 @@ def test_a_restore_keeps_ids_and_does_not_free_deleted_ones(tmp_path: Path) -> N
             assert api.register("d", record("d")) == 4
 
 
+@pytest.mark.ci
 def test_a_takeover_is_checked_without_writing(kafka: Any) -> None:
     topic = "schemas-of-the-old-registry"
 

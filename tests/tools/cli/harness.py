@@ -1,13 +1,15 @@
-"""Runs commands as users do: in their own processes, with a fake cluster."""
+"""Runs commands as users do: in their own processes, with a fake cluster or one node."""
 
 from __future__ import annotations
 
 import asyncio
+import subprocess
 import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 from dev.support.fake_broker import FakeCluster
+from dev.support.node import TIMEOUT, NodeUnderTest
 
 
 @asynccontextmanager
@@ -36,3 +38,10 @@ async def pegel(cluster: FakeCluster, *arguments: str, stdin: bytes = b"") -> tu
     out, err = await process.communicate(stdin)
     assert process.returncode is not None
     return process.returncode, out.decode(), err.decode()
+
+
+async def on_node(node: NodeUnderTest, line: str) -> str:
+    """Run a command that has to succeed with a real node, and return its output."""
+    bootstrap = "{}:{}".format(*node.node.addresses.client)
+    command = [sys.executable, "-m", "pegel", *line.split(), "-b", bootstrap]
+    return await asyncio.to_thread(subprocess.check_output, command, text=True, timeout=TIMEOUT)

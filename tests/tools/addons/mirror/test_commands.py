@@ -1,4 +1,4 @@
-"""The commands, between clusters that require the rights that the manual lists."""
+"""The commands, also between clusters that require the rights that the manual lists."""
 
 from __future__ import annotations
 
@@ -38,6 +38,30 @@ def admit(cluster: LocalCluster, rights: str, folder: Path) -> None:
     for line in rights.splitlines():
         done = run(*shlex.split(line, comments=True)[2:], *admin)
         assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.process
+def test_a_route_is_run_checked_and_switched() -> None:
+    small = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
+    with (
+        LocalCluster(1, settings=PATIENT | small) as edge,
+        LocalCluster(1, settings=PATIENT | small) as centre,
+        pegel.Client(edge.bootstrap) as client,
+    ):
+        client.create_topic("orders", partitions=1)
+        client.send_many("orders", [b"1", b"2", b"3"])
+        client.admin.alter_group_offsets("billing", {("orders", 0): 2})
+        route = [f"edge={edge.bootstrap}", f"centre={centre.bootstrap}", "--timeout", "60"]
+        assert "it has never run" in run("mirror", "status", *route).stdout
+        command = [*PEGEL, "mirror", "run", *route, "--listen", "127.0.0.1:0"]
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as running:
+            try:
+                assert any("edge -> centre: connected" in line for line in running.stderr)
+                assert "equal, 3 records in 1 partition" in run("mirror", "check", *route).stdout
+                moved = run("mirror", "switch", *route, "--group", "billing", "--quiet-for", "0.1")
+                assert "moved billing: 1 partition" in moved.stdout, moved.stderr
+            finally:
+                running.kill()
 
 
 @pytest.mark.long

@@ -109,6 +109,17 @@ async def test_each_record_arrives_once_whichever_request_or_response_is_lost(si
 
 
 @with_sites
+async def test_a_resumed_mirror_repeats_no_record(sites: Sites) -> None:
+    await sites.a.create_topic("t", partitions=2)
+    await write(sites.a, "t", range(3), partition=1)
+    for end in (3, 6):
+        await write(sites.a, "t", range(end - 3, end))
+        await sites.copy()
+        assert await values(sites.b, "a.t") == list(range(end))
+        assert await values(sites.b, "a.t", 1) == [0, 1, 2]
+
+
+@with_sites
 async def test_a_second_mirror_replaces_the_first(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
     await write(sites.a, "t", range(5))

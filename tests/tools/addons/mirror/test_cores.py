@@ -166,3 +166,10 @@ def test_merged_batches_have_a_limited_size(monkeypatch: pytest.MonkeyPatch) -> 
     batches = [batch(offset, [b"a"]) for offset in range(5)]
     monkeypatch.setattr("pegel_tools.addons.mirror.packing._MERGED_BYTES", 2 * len(batches[0].data))
     assert [list(one.offsets) for one in pack(batches, 0, 10_000)] == [[0, 1], [2, 3], [4]]
+
+
+@pytest.mark.parametrize("start", [5, 6, 7])
+def test_a_position_within_a_batch_repeats_none_of_its_earlier_records(start: int) -> None:
+    packed = pack([batch(4, [b"4", b"5", b"6"])], start, 10_000)
+    copied = [int(value) for one in packed for value in decode_batch(one.data).values]
+    assert copied == list(range(start, 7))

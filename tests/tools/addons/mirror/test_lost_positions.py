@@ -17,8 +17,6 @@ from pegel_tools.addons.mirror.inspection import Inspection
 from pegel_tools.addons.mirror.ledger import Ledger, position_record
 from pegel_tools.addons.mirror.routes import Route
 
-pytestmark = pytest.mark.ci
-
 ROUTE = Route("a", "b", groups=(PATTERN,))
 
 
@@ -51,7 +49,10 @@ async def copy_and_forget(world, *, is_compacted=False):
     return topic
 
 
-@pytest.mark.parametrize(("is_compacted", "are_all_lost"), [(True, False), (False, True)])
+@pytest.mark.parametrize(
+    ("is_compacted", "are_all_lost"),
+    [(True, False), pytest.param(False, True, marks=pytest.mark.ci)],
+)
 def test_no_record_is_repeated_or_skipped_and_groups_stay_exact(is_compacted, are_all_lost):
     world = World(1, ROUTE)
 
@@ -76,6 +77,7 @@ def test_no_record_is_repeated_or_skipped_and_groups_stay_exact(is_compacted, ar
     world.run(story())
 
 
+@pytest.mark.ci
 def test_foreign_records_after_the_mirrors_own_still_stop_it():
     world = World(1, ROUTE)
 
@@ -91,6 +93,7 @@ def test_foreign_records_after_the_mirrors_own_still_stop_it():
     world.run(story())
 
 
+@pytest.mark.ci
 def test_the_map_of_another_source_topic_is_not_believed():
     world = World(1, ROUTE)
 
@@ -107,6 +110,7 @@ def test_the_map_of_another_source_topic_is_not_believed():
     world.run(story())
 
 
+@pytest.mark.ci
 def test_what_the_source_has_deleted_meanwhile_is_said_to_be_unknown():
     world = World(1, ROUTE)
 
@@ -123,6 +127,7 @@ def test_what_the_source_has_deleted_meanwhile_is_said_to_be_unknown():
     world.run(story())
 
 
+@pytest.mark.ci
 def test_a_source_that_was_cut_back_meanwhile_is_not_skipped():
     world = World(1, ROUTE)
 
@@ -145,6 +150,7 @@ def test_a_source_that_was_cut_back_meanwhile_is_not_skipped():
     world.run(story())
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("are_all_lost", [False, True])
 def test_what_the_copy_has_deleted_meanwhile_is_not_repeated_silently(are_all_lost):
     world = World(1, ROUTE)
@@ -165,6 +171,7 @@ def test_what_the_copy_has_deleted_meanwhile_is_not_repeated_silently(are_all_lo
     world.run(story())
 
 
+@pytest.mark.ci
 def test_records_that_both_sides_have_deleted_raise_no_alarm():
     world = World(1, ROUTE)
 
@@ -182,6 +189,7 @@ def test_records_that_both_sides_have_deleted_raise_no_alarm():
     world.run(story())
 
 
+@pytest.mark.ci
 def test_the_route_back_finds_its_place_too():
     world = World(1, Route("a", "b", same_names=True))
 
@@ -202,6 +210,7 @@ def test_the_route_back_finds_its_place_too():
     world.run(story())
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("block", [4, 5, 6, 7, 1024])
 def test_groups_follow_the_second_copy_if_only_the_map_has_kept_the_first(block, monkeypatch):
     monkeypatch.setattr("pegel_tools.addons.mirror.ledger._BLOCK", block)
@@ -234,6 +243,7 @@ def test_groups_follow_the_second_copy_if_only_the_map_has_kept_the_first(block,
     world.run(story())
 
 
+@pytest.mark.ci
 def test_a_partition_that_could_not_be_compared_is_tried_again(monkeypatch):
     world, find_again = World(1, ROUTE), History.find_again
 
@@ -261,6 +271,7 @@ def test_a_partition_that_could_not_be_compared_is_tried_again(monkeypatch):
     world.run(story())
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("is_created_again", [False, True])
 def test_a_running_mirror_notices_that_its_positions_are_gone(is_created_again):
     world = World(1, ROUTE)

@@ -1,0 +1,70 @@
+"""The shortest useful runs of the bench's loads and the demo. Later tiers have longer ones."""
+
+import subprocess
+import sys
+
+import pytest
+from click.testing import CliRunner
+
+from dev.support.processes import PATIENT, WAIT
+from pegel.testing import LocalCluster
+from pegel_bench import cli
+from tests.bench.running import row_of
+
+pytestmark = pytest.mark.process
+
+BRIEFLY = "--seconds 0.5 --warm-up 0"
+LOADS = {
+    "throughput": f"--acks all --partitions 1 --client pegel --batch-bytes 1000 {BRIEFLY}",
+    "latency": f"--mode open --acks all --rate 20 {BRIEFLY}",
+    "consume": f"--megabytes 1 {BRIEFLY}",
+    "end-to-end": "--acks all --records 20 --groups 1",
+    "transactions": f"--records 2 --producers 1 --megabytes 0 {BRIEFLY}",
+    "rebalance": f"--protocol consumer --members 1 --partitions 2 --rate 20 {BRIEFLY}",
+    "queue": f"--workers 2 --jobs 1000 --warm-up 0 --seconds {WAIT}",  # ends with the last job
+    "clients": "--client pegel --doing send_many --records 20000",
+    "crowd": f"--groups 2 --rate 10 {BRIEFLY}",
+    "sweep": f"--values 2 --rate 20 {BRIEFLY}",
+    "pressure": f"--programs 0 --rate 20 {BRIEFLY}",
+}
+LOADS_WITH_FAULTS = {
+    "failover": "--client pegel --rate 20 --seconds 3",
+    "impaired": f"--fault no-majority --rate 20 {BRIEFLY}",
+}
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    internal = "offsets.topic", "transaction.state.log", "share.coordinator.state.topic"
+    small = {f"{topic}.num.partitions": "1" for topic in internal}
+    with LocalCluster(brokers=1, settings=PATIENT | small) as running:
+        yield running
+
+
+def measure(command: str, options: str) -> dict:
+    """Run the bench in this process, from which brokers and load generators start quickly."""
+    line = f"{command} {options} --prometheus 0 --json"
+    done = CliRunner().invoke(cli.bench, line, catch_exceptions=False)
+    assert done.exit_code == 0, done.output
+    return row_of(done.stdout)
+
+
+@pytest.mark.parametrize("command", LOADS)
+def test_a_load_is_measured_and_verified(cluster, command):
+    row = measure(command, f"{LOADS[command]} -b {cluster.bootstrap}")
+    assert row["verified"]
+    assert row["figures"]["acknowledged"] > 0
+
+
+@pytest.mark.parametrize("command", LOADS_WITH_FAULTS)
+def test_a_load_is_verified_after_a_fault(command):
+    row = measure(command, LOADS_WITH_FAULTS[command])
+    assert row["verified"]
+    assert row["figures"]["acknowledged"] > 0
+
+
+def test_the_demo_loses_nothing():
+    command = [sys.executable, "-m", "pegel_bench.demo", "--lines", "10000"]
+    said = subprocess.check_output(command, text=True, timeout=WAIT)
+    assert "the leader of partition 0, with SIGKILL" in said
+    assert "Nothing lost, nothing doubled, nothing out of order." in said

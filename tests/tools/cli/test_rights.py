@@ -1,0 +1,28 @@
+"""``pegel rights`` changes only the rules that it is given, and says which rule decides."""
+
+import json
+
+import pytest
+
+from dev.support.node import unhurried_node
+from tests.tools.cli.harness import on_node
+
+pytestmark = pytest.mark.process
+
+AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+
+async def test_a_denial_overrides_a_wider_rule_until_it_is_removed():
+    async def may_write():
+        found = json.loads(await on_node(node, "rights explain alice write orders-eu --json"))
+        return [(one["allowed"], one["rule"]["name"]) for one in found["decisions"]]
+
+    settings = {"authorizer_class_name": AUTHORIZER, "super_users": "User:ANONYMOUS"}
+    async with unhurried_node(**settings) as node:
+        await on_node(node, "rights allow alice write orders-*")
+        await on_node(node, "rights deny alice write orders-eu")
+        assert await may_write() == [(False, "orders-eu")]
+        await on_node(node, "rights remove alice write orders-eu")
+        assert await may_write() == [(True, "orders-")]
+        _, left = (await on_node(node, "rights list")).splitlines()
+        assert left.split() == ["alice", "may", "write", "topic", "orders-*", "*"]
