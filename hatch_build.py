@@ -53,6 +53,7 @@ _OF_CLIENT = (
     "sync/pending_record",
 )
 _OF_BROKER = (
+    "handlers/authorization/gate",
     "handlers/fetch",
     "handlers/fetch_items",
     "handlers/fetched_topics",
@@ -85,6 +86,8 @@ _OF_BROKER = (
     "log/write/saving",
     "log/write/writing",
     "network/accounting",
+    "network/requests",
+    "network/responses",
     "replication/follower/copying",
     "replication/follower/fetcher_session",
     "replication/leader/appending",

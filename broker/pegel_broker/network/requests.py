@@ -136,23 +136,24 @@ class RequestReader:
     def _postpone(self, header: RequestHeader, message: Message, size: int, started: float) -> None:
         """Handle a request once other sockets have been read. Later requests wait behind it."""
         channel, shared = self._channel, self._shared
-        decoding_seconds = shared.now() - started
-
-        def handle() -> None:
-            shared.accounting.postponed -= 1
-            try:
-                if not channel.is_closed:
-                    # The wait counts as time in the queue, not in the handler.
-                    self._handle(header, message, size, shared.now() - decoding_seconds)
-            except Exception as error:
-                self._on_failed(error)
-            channel.release_request(size)
-
+        handle = partial(self._handle_postponed, header, message, size, shared.now() - started)
         shared.accounting.postponed += 1
         channel.hold_request(size)
         channel.time_slice.after_others(
             handle, is_low_priority=channel.is_low_priority, queue_key=channel.queue_key
         )
+
+    def _handle_postponed(
+        self, header: RequestHeader, message: Message, size: int, decoding_seconds: float
+    ) -> None:
+        self._shared.accounting.postponed -= 1
+        try:
+            if not self._channel.is_closed:
+                # The wait counts as time in the queue, not in the handler.
+                self._handle(header, message, size, self._shared.now() - decoding_seconds)
+        except Exception as error:
+            self._on_failed(error)
+        self._channel.release_request(size)
 
     def _handle(self, header: RequestHeader, message: Message, size: int, started: float) -> None:
         channel, accounting = self._channel, self._shared.accounting

@@ -10,12 +10,15 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from functools import partial
+from typing import Any
 
 from pegel.protocol.codec import (
     encode_response,
     encode_response_stepwise,
 )
 from pegel.protocol.compiler import STRUCTS_PER_STEP, ManyStructsError
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.schema import Buffer, Message, Stored
 from pegel_broker.handlers.confirmed import UnconfirmedError
 from pegel_broker.network.accounting import ResponseSlot
@@ -105,7 +108,7 @@ class ResponseQueue:
             future, answer.listener = answer, self._answered
         elif isinstance(answer, Coroutine):
             future = asyncio.create_task(self._respond(slot, answer))
-            future.add_done_callback(lambda _: answer.close())  # if cancelled before it began
+            future.add_done_callback(partial(_close, answer))
             future.add_done_callback(self._answered)
         else:
             future = asyncio.ensure_future(answer)
@@ -114,7 +117,7 @@ class ResponseQueue:
 
     async def _respond(self, slot: ResponseSlot, answer: Awaitable[Message]) -> Message:
         """Respond in the handler's last step: a callback would run after everything that is due."""
-        message = await answer
+        message = await Forwarded(answer)
         self._on_response(slot, message)
         return message
 
@@ -209,8 +212,13 @@ class ResponseQueue:
                 slot.message, slot.version, slot.correlation_id
             )
             for _ in steps:
-                await asyncio.sleep(0)
+                await Forwarded(asyncio.sleep(0))
             self._encoding, self._large = None, self._large_response(writer.finish())
             self.send_ready()
         except Exception as error:
             self._channel.close_for_bug(error)
+
+
+def _close(handler: Coroutine[Any, Any, Message], _task: asyncio.Future[Message]) -> None:
+    """A task that is cancelled before it begins never awaits its handler."""
+    handler.close()

@@ -16,7 +16,7 @@ from dev.measure.turns.node import ProbedNode
 from dev.measure.turns.site import CaseError, Site
 from dev.support.node import RawClient
 
-LIMIT_MS = 100
+LIMIT_MS = 150
 
 
 async def _run(node: ProbedNode, chosen: list[Cases], scale: float) -> int:

@@ -148,6 +148,7 @@ def parts_about(value, topic_id) -> list:
     return [part for one in inner for part in parts_about(one, topic_id)]
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("api", WITH_IDS, ids=lambda api: api.name)
 async def test_a_forbidden_topic_is_refused_whenever_the_broker_learns_of_it(monkeypatch, api):
     async with unhurried_node(**RIGHTS) as node:
@@ -190,6 +191,7 @@ async def test_a_waiting_share_fetch_gets_no_records_after_its_right_has_ended()
         assert b"later" in bytes(response.responses[0].partitions[0].records)
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize("creates", [False, True])
 async def test_an_id_stays_unknown_while_metadata_pauses_or_creates_a_topic(monkeypatch, creates):
     async with unhurried_node(**RIGHTS, auto_create_topics_enable=True) as node:
@@ -207,6 +209,7 @@ async def test_an_id_stays_unknown_while_metadata_pauses_or_creates_a_topic(monk
         ]
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize(
     "api",
     [ApiKey.PRODUCE, ApiKey.METADATA, ApiKey.OFFSET_COMMIT, ApiKey.TXN_OFFSET_COMMIT],

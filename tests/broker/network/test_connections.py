@@ -310,6 +310,7 @@ async def test_acks_0_gets_no_response_and_errors_close_the_connection() -> None
         assert await client.is_closed()
 
 
+@pytest.mark.interpreted
 async def test_an_error_in_a_response_closes_only_its_connection(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -46,6 +46,7 @@ def events(monkeypatch):
     return found
 
 
+@pytest.mark.interpreted
 @pytest.mark.parametrize(("size", "expected"), [(1, [1, "turn"]), (MANY, ["turn", MANY])])
 async def test_only_a_large_request_waits(events, size, expected):
     async with unhurried_node() as node:

@@ -13,6 +13,7 @@ from uuid import UUID
 
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.schema import Message, StructType
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.config.principal import BROKER
@@ -36,7 +37,7 @@ async def answer_here(broker: Broker, message: Message) -> Message:
     version, client_id = APIS[message.api_key].max_version, f"broker-{broker.node_id}"
     response = answer(Request(broker, message, version, client_id, "here", principal=BROKER))
     assert response is not None
-    return response if isinstance(response, Message) else await response
+    return response if isinstance(response, Message) else await Forwarded(response)
 
 
 def admit(request: Request[Message], handler: Handler[Message]) -> Answer:
