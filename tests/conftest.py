@@ -18,7 +18,7 @@ from hypothesis import HealthCheck, settings
 
 import pegel.client
 from dev.install_programs import INSTALLERS, install
-from dev.support import first_tier, hang_guard, process_guard, skip_guard, tiers, warm_start
+from dev.support import hang_guard, process_guard, skip_guard, tiers, warm_start
 
 # The same examples each time unless a seed asks for new ones, and no failures on a busy machine.
 settings.register_profile(
@@ -52,8 +52,6 @@ _FROZEN_FOR = pytest.StashKey[Path]()
 def pytest_configure(config: pytest.Config) -> None:
     for plugin in hang_guard, process_guard, skip_guard, tiers:
         config.pluginmanager.register(plugin)
-    if config.getoption("markexpr") == first_tier.EXPRESSION:
-        config.pluginmanager.register(first_tier)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Collection, Sequence
 
 import pytest
 
-IMPLY_CI = frozenset({"long", "java", "prometheus", "browser", "monitoring"})
+_IMPLY_CI = frozenset({"long", "java", "prometheus", "browser", "monitoring"})
 
 
 def quick_first(seeds: Sequence[object], quick: int, ci: int | None = None) -> list[object]:
@@ -36,5 +36,5 @@ def marked(
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
-    if not IMPLY_CI.isdisjoint(marker.name for marker in item.iter_markers()):
+    if not _IMPLY_CI.isdisjoint(marker.name for marker in item.iter_markers()):
         item.add_marker("ci")

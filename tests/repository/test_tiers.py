@@ -6,7 +6,6 @@ import sys
 
 import pytest
 
-from dev.support.first_tier import EXPRESSION
 from dev.support.skip_guard import VARIABLE
 from dev.support.tiers import marked, quick_first
 from tests.repository.sources import ROOT
@@ -25,21 +24,6 @@ def test_skips_itself():
 @pytest.mark.xfail
 def test_known_failure():
     assert False
-"""
-TIERED = """
-import pytest
-from dev.support.tiers import quick_first
-
-@pytest.mark.parametrize("seed", quick_first(range(4), quick=2, ci=1))
-def test_some(seed): ...
-
-@pytest.mark.parametrize("seed", quick_first(range(2), quick=0))
-def test_none(seed): ...
-
-@pytest.mark.long
-def test_long(): ...
-
-def test_plain(): ...
 """
 
 
@@ -71,16 +55,3 @@ def test_an_unexpected_skip_is_a_failure(tmp_path) -> None:
         check=False,
     )
     assert "1 failed, 1 xfailed, 2 errors" in done.stdout, done.stdout
-
-
-@pytest.mark.process
-def test_the_first_tier_is_complete_without_collecting_the_others(tmp_path) -> None:
-    (tmp_path / "test_a.py").write_text(TIERED + "pytestmark = pytest.mark.process")
-    (tmp_path / "test_b.py").write_text("import no_such_module\npytestmark = [pytest.mark.long]")
-    options = ["-q", "--collect-only", "-p", "dev.support.first_tier", "-m", EXPRESSION]
-    said = subprocess.check_output(
-        [sys.executable, "-m", "pytest", *options, tmp_path], cwd=ROOT, text=True
-    )
-    names = [line.partition("::")[2] for line in said.splitlines() if "::" in line]
-    assert names == ["test_some[0]", "test_some[1]", "test_plain"]
-    assert "(1 deselected)" in said
