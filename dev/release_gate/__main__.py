@@ -7,6 +7,7 @@ import subprocess
 import sys
 import time
 import traceback
+import zipfile
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -14,28 +15,29 @@ import click
 import pytest
 
 from dev.release_gate.checks import CHECKS, NotRunError
-from dev.release_gate.contents import missing_files
+from dev.release_gate.contents import changed_files, missing_files
 from dev.release_gate.installation import Installation, run
 
 ROOT = Path(__file__).resolve().parents[2]
 _FAILED = "FAILED"
+_FILES_LISTED_MAX = 12
 
 
-@click.command()
+@click.command(epilog=f"Checks: {', '.join(CHECKS)}.")
 @click.option(
     "--wheel",
     type=click.Path(exists=True, dir_okay=False, resolve_path=True, path_type=Path),
     help="Test this wheel of the last commit, instead of building one.",
 )
-@click.argument("checks", nargs=-1, type=click.Choice(list(CHECKS)))
+@click.argument("checks", nargs=-1, metavar="[CHECK]...", type=click.Choice(list(CHECKS)))
 def gate(wheel: Path | None, checks: tuple[str, ...]) -> None:
     """Check that the wheel is complete, install it, and run the named checks, or all."""
     os.environ.pop("PYTHONPATH", None)  # it could put another Pegel before the wheel
     with TemporaryDirectory(prefix="pegel-gate-") as folder:
         try:
             installation = _prepare(Path(folder), wheel)
-        except subprocess.CalledProcessError as error:
-            raise click.ClickException(f"the wheel was not installed: {error}") from None
+        except subprocess.CalledProcessError:
+            raise click.ClickException("the wheel was not installed; the reason is above") from None
         chosen = [name for name in CHECKS if not checks or name in checks]
         verdicts = {name: _verdict(name, installation) for name in chosen}
     click.echo()
@@ -46,18 +48,31 @@ def gate(wheel: Path | None, checks: tuple[str, ...]) -> None:
 
 
 def _prepare(folder: Path, wheel: Path | None) -> Installation:
+    if wheel is not None and not zipfile.is_zipfile(wheel):
+        raise click.ClickException(f"{wheel.name} is not a wheel")
+    if subprocess.check_output(["git", "status", "--porcelain", "--untracked-files=no"], cwd=ROOT):
+        click.echo("Warning: the gate tests the last commit, without your uncommitted changes")
     clone = folder / "clone"
     run("git", "clone", "--quiet", "--shared", ROOT, clone, at=folder)
     if wheel is None:
-        click.echo("building the wheel")
+        click.echo("building the wheel, which takes minutes if modules are compiled")
         run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", clone, at=folder)
         (wheel,) = folder.glob("*.whl")
     if missing := missing_files(wheel, clone):
-        raise click.ClickException(f"{wheel.name} lacks {', '.join(missing)}")
+        raise click.ClickException(f"{wheel.name} lacks:{_listed(missing)}")
+    if changed := changed_files(wheel, clone):
+        click.echo(f"Warning: the wheel differs from the last commit in:{_listed(changed)}")
     click.echo(f"installing {wheel.name}")
     installation = Installation(clone, folder / "environment")
     installation.install(wheel)
     return installation
+
+
+def _listed(files: list[str]) -> str:
+    lines = files[:_FILES_LISTED_MAX]
+    if len(files) > len(lines):
+        lines.append(f"and {len(files) - len(lines)} more")
+    return "".join(f"\n  {line}" for line in lines)
 
 
 def _verdict(name: str, installation: Installation) -> str:

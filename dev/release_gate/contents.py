@@ -14,10 +14,10 @@ def package_folders(checkout: Path) -> list[Path]:
     return [checkout / package for package in wheel["packages"]]
 
 
-def expected_files(checkout: Path) -> set[str]:
+def expected_files(checkout: Path) -> dict[str, Path]:
     """The files of a clean checkout's packages, by their paths in a wheel."""
     return {
-        Path(folder, name).relative_to(package.parent).as_posix()
+        Path(folder, name).relative_to(package.parent).as_posix(): Path(folder, name)
         for package in package_folders(checkout)
         # Dashboards and alert rules are behind links.
         for folder, _, names in os.walk(package, followlinks=True)
@@ -28,4 +28,11 @@ def expected_files(checkout: Path) -> set[str]:
 
 def missing_files(wheel: Path, checkout: Path) -> list[str]:
     with zipfile.ZipFile(wheel) as archive:
-        return sorted(expected_files(checkout) - set(archive.namelist()))
+        return sorted(expected_files(checkout).keys() - archive.namelist())
+
+
+def changed_files(wheel: Path, checkout: Path) -> list[str]:
+    """The files of a complete wheel whose contents differ from the checkout's."""
+    with zipfile.ZipFile(wheel) as archive:
+        sources = expected_files(checkout).items()
+        return sorted(name for name, source in sources if archive.read(name) != source.read_bytes())

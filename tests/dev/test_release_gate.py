@@ -8,13 +8,13 @@ from click.testing import CliRunner
 
 from dev.release_gate import __main__ as command
 from dev.release_gate.checks import CHECKS, NotRunError
-from dev.release_gate.contents import missing_files
+from dev.release_gate.contents import changed_files, missing_files
 
 MODULE, DASHBOARD = "app/module.py", "app/dashboards/cluster.json"
 
 
-@pytest.mark.parametrize("left_out", [[], [MODULE], [DASHBOARD]])
-def test_a_missing_module_or_dashboard_is_named(tmp_path, left_out):
+@pytest.fixture
+def checkout(tmp_path):
     for name in (
         "source/app/module.py",
         "source/app/__pycache__/module.pyc",
@@ -26,10 +26,29 @@ def test_a_missing_module_or_dashboard_is_named(tmp_path, left_out):
     (tmp_path / "pyproject.toml").write_text(
         'tool.hatch.build.targets.wheel.packages = ["source/app"]'
     )
-    with zipfile.ZipFile(tmp_path / "app.whl", "w") as wheel:
+    return tmp_path
+
+
+@pytest.mark.parametrize("left_out", [[], [MODULE], [DASHBOARD]])
+def test_a_missing_module_or_dashboard_is_named(checkout, left_out):
+    with zipfile.ZipFile(checkout / "app.whl", "w") as wheel:
         for name in {MODULE, DASHBOARD}.difference(left_out):
             wheel.writestr(name, "")
-    assert missing_files(tmp_path / "app.whl", tmp_path) == left_out
+    assert missing_files(checkout / "app.whl", checkout) == left_out
+
+
+def test_a_file_of_another_commit_is_named(checkout):
+    with zipfile.ZipFile(checkout / "app.whl", "w") as wheel:
+        wheel.writestr(MODULE, "")
+        wheel.writestr(DASHBOARD, "{}")
+    assert changed_files(checkout / "app.whl", checkout) == [DASHBOARD]
+
+
+def test_a_file_that_is_not_a_wheel_is_refused(tmp_path, monkeypatch):
+    monkeypatch.delenv("PYTHONPATH", raising=False)
+    (tmp_path / "app.tar.gz").touch()
+    done = CliRunner().invoke(command.gate, ["--wheel", str(tmp_path / "app.tar.gz")])
+    assert (done.exit_code, done.output) == (1, "Error: app.tar.gz is not a wheel\n")
 
 
 @pytest.mark.parametrize(
