@@ -10,7 +10,6 @@ import asyncio
 import uuid
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
 from typing import Protocol, SupportsIndex, TypeVar
 
 from pegel.admin import events
@@ -473,9 +472,14 @@ class Admin(
         """
         wait = self._timeout(timeout)
         request, kind = DescribeLogDirsRequest(topics=None), DescribeLogDirsResponse
+
+        async def ask_all(left: float) -> dict[int, DescribeLogDirsResponse]:
+            described = await self.describe_cluster(timeout=left)
+            fenced = [broker.node_id for broker in described.brokers if broker.fenced]
+            return await ask_live_brokers(self._cluster, request, kind, left, fenced)
+
         if brokers is None:
-            attempt = partial(ask_live_brokers, self._cluster, request, kind)
-            answers = await despite_moves(self._cluster, attempt, wait)
+            answers = await despite_moves(self._cluster, ask_all, wait)
         else:
             asked = (self._ask_broker(n, request, kind, wait) for n in brokers)
             answers = dict(zip(brokers, await asyncio.gather(*asked), strict=True))

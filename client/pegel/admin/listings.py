@@ -111,11 +111,20 @@ async def _while_none_is_fenced(cluster: Cluster, answer: Coroutine[Any, Any, T]
 
 
 async def ask_live_brokers(
-    cluster: Cluster, request: Message, response_type: type[M], timeout: float
+    cluster: Cluster,
+    request: Message,
+    response_type: type[M],
+    timeout: float,
+    fenced: Collection[int] = (),
 ) -> dict[int, M]:
-    """Ask each broker that is live now once, and return the responses by broker."""
+    """Ask each broker in the metadata once, and return the responses by broker.
+
+    The metadata still lists a broker for some seconds after it was fenced. Brokers that the caller
+    knows to be ``fenced`` are not asked.
+    """
     await cluster.metadata.refresh(timeout=timeout)
-    brokers = dict(sorted(cluster.metadata.view.brokers.items()))
+    listed = sorted(cluster.metadata.view.brokers.items())
+    brokers = {node_id: at for node_id, at in listed if node_id not in fenced}
     responses = await asyncio.gather(
         *(cluster.pool.ask(at, request, response_type, timeout=timeout) for at in brokers.values())
     )

@@ -141,6 +141,15 @@ def test_calls_that_only_read_outlast_the_death_of_a_broker(failure, node):
             assert len(after[name]) == len(before[name]) == len(NAMES)
 
 
+def test_log_directories_do_not_wait_for_a_fenced_broker_that_is_still_listed(monkeypatch):
+    monkeypatch.setattr("pegel_broker.handlers.context.LISTED_AFTER_FENCED", 3600.0)
+    with _in_use() as told:
+        told.cluster.nodes[2].down = 1
+        told.cluster.nodes[2].kill()
+        found = told.run(told.client.admin.describe_log_dirs(timeout=15.0), 60.0)
+        assert {directory.node_id for directory in found} == {1, 3}
+
+
 @pytest.mark.parametrize("cause", ["no leader", "failed to load"])
 def test_an_offline_coordinator_hides_only_its_own_and_makes_no_transaction_hang(cause):
     with _in_use(ONE_REPLICA) as told:
