@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from unittest.mock import Mock
 
 import pytest
 
@@ -19,6 +20,7 @@ from pegel.protocol.messages.incremental_alter_configs import (
 from pegel.runtime import turns
 from pegel.runtime.steps import at_once
 from pegel_broker.addons.queues.service import Queues
+from pegel_broker.replication.partition.standing import WAIT
 from pegel_controller.metadata.group_configs import groups_with_configs
 from pegel_controller.metadata.image import RESOURCE_GROUP
 from tests.broker.handlers.share_group_requests import ACCEPT, RELEASE, hired, jobs
@@ -43,6 +45,31 @@ async def test_members_share_a_partition() -> None:
         assert await two.take((2, 2, ACCEPT)) == [(1, 1, 2)]
         two.client.close()
         assert await one.take() == [(1, 1, 3), (3, 3, 2)]
+
+
+async def test_a_job_that_was_released_without_a_lease_is_delivered_with_the_next_lease(
+    monkeypatch,
+):
+    async with running_node() as node:
+        await node.create("jobs")
+        one, two = await hired(node, "one", "two")
+        groups = node.node.broker.service(Queues).groups
+        first = asyncio.create_task(one.take())
+        await until(lambda: any(leader.core is not None for leader in groups.leaders()))
+        await jobs(node, b"a")
+        assert await first == [(0, 0, 1)]
+        (leader,) = groups.leaders()
+        second = asyncio.create_task(two.fetch(wait_ms=10_000))  # less than the lock lasts
+        await until(lambda: leader._queue and leader._writing is None)
+        with monkeypatch.context() as patch:
+            lapsed = Mock(clock=node.node.replicas.clock)
+            lapsed.standing.return_value.timers = WAIT
+            patch.setattr(leader, "_replicas", lapsed)
+            leader.release("one")
+            await asyncio.sleep(0)
+            assert leader._queue, "another broker may lead by now"
+        (acquired,) = (await second).responses[0].partitions[0].acquired_records
+        assert (acquired.first_offset, acquired.delivery_count) == (0, 2)
 
 
 async def partitions(

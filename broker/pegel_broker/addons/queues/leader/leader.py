@@ -301,7 +301,10 @@ class ShareLeader:
             self.end(ErrorCode.NOT_LEADER_OR_FOLLOWER)
             return
         core = self.core
-        if core is None or self._replicas.standing(self._replica).timers is WAIT:
+        if core is None:
+            return
+        if self._replicas.standing(self._replica).timers is WAIT:
+            self._alarm.set(self._now() + RETRY, self.serve)  # Nothing reports a new lease.
             return
         options = self._options()
         core.limits = options.limits
