@@ -56,12 +56,13 @@ def _prepare(folder: Path, wheel: Path | None) -> Installation:
     run("git", "clone", "--quiet", "--shared", ROOT, clone, at=folder)
     if wheel is None:
         click.echo("building the wheel, which takes minutes if modules are compiled")
+        os.environ.setdefault("PEGEL_COMPILE", "1")  # or a failed compilation gives a pure wheel
         run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", clone, at=folder)
         (wheel,) = folder.glob("*.whl")
     if missing := missing_files(wheel, clone):
         raise click.ClickException(f"{wheel.name} lacks:{_listed(missing)}")
     if changed := changed_files(wheel, clone):
-        click.echo(f"Warning: the wheel differs from the last commit in:{_listed(changed)}")
+        raise click.ClickException(f"the wheel differs from the last commit in:{_listed(changed)}")
     click.echo(f"installing {wheel.name}")
     installation = Installation(clone, folder / "environment")
     installation.install(wheel)
