@@ -72,6 +72,7 @@ async def test_known_harmful_frames_do_no_harm() -> None:
         assert not unhandled
 
 
+@pytest.mark.interpreted
 @pytest.mark.nightly
 def test_a_broken_handler_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     def handle(frame):
@@ -112,6 +113,7 @@ def test_unlimited_memory_use_is_detected(monkeypatch: pytest.MonkeyPatch) -> No
         run_life("client", 0, 600)
 
 
+@pytest.mark.interpreted
 @pytest.mark.nightly
 @pytest.mark.parametrize("where", ["at once", pytest.param("in a task", marks=pytest.mark.long)])
 def test_a_frame_that_hangs_is_interrupted_and_can_be_repeated_with_one_command(
@@ -145,6 +147,7 @@ def test_a_frame_that_hangs_is_interrupted_and_can_be_repeated_with_one_command(
     assert repeat.endswith(f"-{last}")
 
 
+@pytest.mark.interpreted
 @pytest.mark.nightly
 def test_memory_kept_over_a_life_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     """Too little for each frame to exceed the limit of a single one."""

@@ -56,6 +56,7 @@ async def test_examples_reach_the_target_and_it_is_replaced(target: str) -> None
         player.close()
 
 
+@pytest.mark.interpreted
 def test_an_error_hidden_by_the_target_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     hostile = b"\0\x12\0\0\0\0\0\1\xff\xff"
     honest = requests.read_request_header
@@ -71,6 +72,7 @@ def test_an_error_hidden_by_the_target_is_detected(monkeypatch: pytest.MonkeyPat
     assert logging.getLogger("pegel").propagate
 
 
+@pytest.mark.interpreted
 def test_a_failed_input_is_kept_and_can_be_repeated_with_one_command(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
