@@ -20,6 +20,7 @@ pytestmark = pytest.mark.ci
 
 # Internal modules and folders without a successor.
 REMOVED = (
+    "pegel.producer.frames",  # a hand-written codec; the generated one replaces it
     "pegel.producer.loan",
     "pegel.protocol.record_batch.plain",
     "pegel.protocol.record_batch.varied",
