@@ -19,6 +19,7 @@ from pegel_bench.chaos.releases import LATEST, PREVIOUS
 _UPGRADES = "tests/system/process/test_upgrade.py"
 _CHAOS = ("--rounds", "8", "--seed", "1")
 _IN_PARALLEL = ("-q", "-n", "4", "--dist", "worksteal")
+_NO_SKIPS = {skip_guard.VARIABLE: "1"}
 _FETCH = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1]).read().decode())"
 
 
@@ -76,7 +77,7 @@ def _upgrade_and_rollback(installation: Installation) -> None:
 
 def _released_tests(installation: Installation) -> None:
     installation.add_test_tools()
-    installation.python("-m", "dev.public_interface.released_tests", *_IN_PARALLEL)
+    installation.python("-m", "dev.public_interface.released_tests", *_IN_PARALLEL, **_NO_SKIPS)
 
 
 @contextlib.contextmanager
@@ -98,8 +99,8 @@ def _follow_readme(installation: Installation, reader: Reader, heading: str) -> 
 def _with_earlier_releases(installation: Installation, *tests: str) -> None:
     installation.add_test_tools()
     # The installed bench is in no checkout, so it has to be told where the history is.
-    variables = {"GIT_DIR": str(installation.clone / ".git"), skip_guard.VARIABLE: "1"}
-    installation.python("-m", "pytest", "-q", "-m", "", *tests, **variables)
+    history = str(installation.clone / ".git")
+    installation.python("-m", "pytest", "-q", "-m", "", *tests, GIT_DIR=history, **_NO_SKIPS)
 
 
 # Checks that add the test tools come last, because those could hide a missing dependency.
