@@ -13,6 +13,9 @@ from typing import NamedTuple
 READ_AGAIN, WRITTEN_TWICE, REBALANCE = "read again", "written twice", "rebalance"
 # librdkafka does not repeat a query that reaches the former leader. Apache Kafka refuses it too.
 ASKED_FORMER_LEADER = "end offset NOT_LEADER_FOR_PARTITION"
+# Once all brokers are down, librdkafka discards them and bootstraps again. A query that is under
+# way fails with either name, depending on whether its connection or its broker goes first.
+_SYNONYMS = {"end offset _DESTROY_BROKER": "end offset _TRANSPORT"}
 
 
 class Symptom(NamedTuple):
@@ -51,7 +54,8 @@ class Journal:
                         self.noticed[REBALANCE] += 1
                     self.expects_assignment = False
                 case ["error", *words]:
-                    self.noticed[" ".join(words)] += 1
+                    kind = " ".join(words)
+                    self.noticed[_SYNONYMS.get(kind, kind)] += 1
 
     def end_event(self) -> Counter[str]:
         """Return what was noticed during an event, except one refused query for each move."""

@@ -30,6 +30,12 @@ def test_a_planned_move_of_the_leader_excuses_one_refused_query_and_nothing_else
     assert journal.end_event() == {ASKED_FORMER_LEADER: 1}
 
 
+def test_both_names_for_a_query_to_a_dead_broker_count_as_one_symptom() -> None:
+    journal = Journal()
+    journal.follow("error end offset _DESTROY_BROKER\nerror end offset _TRANSPORT\n")
+    assert journal.end_event() == {"end offset _TRANSPORT": 2}
+
+
 def test_a_symptom_is_excused_only_by_the_same_event_and_client() -> None:
     known = Symptom("sleep", "aiokafka", READ_AGAIN)
     later, other = known._replace(event="downtime"), known._replace(client="franz-go")
