@@ -48,6 +48,16 @@ class ClientConnection(Channel):
     def in_flight(self) -> int:
         return 0 if self.transport is None else self._responses.in_flight
 
+    def idle_seconds(self, now: float) -> float:
+        """Return for how long the client has not used the connection.
+
+        Arriving bytes count as use, because a producer with acks=0 gets no responses. So does a
+        pause, because requests may be waiting in the socket while the broker does not read.
+        """
+        if self.in_flight or self.pauses:
+            return 0.0
+        return now - max(self.last_used, self.read_at)
+
     @property
     def is_known(self) -> bool:
         """Whether the client has authenticated or, if nobody has to, sent a request."""

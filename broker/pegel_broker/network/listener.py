@@ -268,7 +268,8 @@ class ClientListener:
         if not self._is_apart(newcomer):
             return False
         clients = (each for each in self._connections if not self._is_apart(each))
-        idlest = min(clients, key=lambda each: each.last_used, default=None)
+        now = self.shared.now()
+        idlest = max(clients, key=lambda each: each.idle_seconds(now), default=None)
         if idlest is None:
             return False
         self._send_away(idlest, "closing %s to make room for a broker")
@@ -370,7 +371,7 @@ class ClientListener:
             elif connection.paused and now - connection.last_used > idle_max:
                 _log.warning("closing %s: it does not read its responses", connection.peer)
                 connection.abort()
-            elif not connection.in_flight and now - connection.last_used > idle_max:
+            elif connection.idle_seconds(now) > idle_max:
                 _log.debug("closing %s: idle", connection.peer)
                 connection.close()
         self.broker.quotas.forget(self.shared.now())

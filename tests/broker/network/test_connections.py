@@ -395,6 +395,29 @@ async def test_an_idle_connection_is_closed(monkeypatch: pytest.MonkeyPatch) -> 
         assert await (await node.connect()).is_closed()
 
 
+@pytest.mark.parametrize("is_throttled", [False, True])
+async def test_a_producer_that_gets_no_responses_is_not_idle(is_throttled: bool) -> None:
+    async with running_node(connections_max_idle_ms=600_000) as node:
+        await node.create("t")
+        listener, log = node.node.listener, node.node.replicas.logs.get("t", 0)
+        producer, silent = await node.connect(), await node.connect()
+        for client in (producer, silent):
+            await _still_serves(client)
+        busy, idle = list(listener._connections)[-2:]
+        for connection in (busy, idle):
+            connection.last_used -= 601
+            connection.read_at -= 601
+        if is_throttled:
+            busy.begin_pause(Pause.THROTTLED)
+        await producer.send(produce_request("t", records(b"a"), acks=0), 9)
+        await until(lambda: is_throttled or log.log_end_offset == 1)
+        listener._sweep()
+        assert await silent.is_closed()
+        busy.end_pause(Pause.THROTTLED)
+        await _still_serves(producer)
+        assert log.log_end_offset == 1
+
+
 async def test_incomplete_requests_share_a_memory_limit_and_the_oldest_continues() -> None:
     """Otherwise eight clients that have sent 90 of 100 MB each make a node hold 720 MB."""
     limit, size, clients = 1 << 20, 700_000, 6
