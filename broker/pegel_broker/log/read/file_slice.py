@@ -101,7 +101,8 @@ class FileSlice:
                 self._ensure_readable()
                 data = outcome.result()
                 if len(data) != size:
-                    raise SliceLostError(f"{self._segment.path()} is shorter than it was")
+                    cut = self._batches.damage("the file is shorter than it was")
+                    raise SliceLostError(str(self._reads.damaged(cut)))
             except SliceLostError as lost:
                 done(lost)
             else:
