@@ -51,17 +51,21 @@ class UncalledLeader:
 
     async def _hand_over(self) -> None:
         await asyncio.sleep(UNCALLED_MAX)
+        attempts = 0
         while self._is_uncalled():
             # This controller can call its successor, so that one will not hand the leadership back.
             silent = self._links.unreachable()
             if reached := [peer for peer in self._other_voters() if peer not in silent]:
+                # A voter may answer and still be unable to lead, so the voters take turns.
+                successor = reached[attempts % len(reached)]
+                attempts += 1
                 _log.warning(
                     "no other controller can connect to this one, so controller %d takes over; "
                     "check this node's address in DNS and in controller.quorum.voters",
-                    reached[0],
+                    successor,
                 )
                 try:
-                    await self._raft.transfer_leadership(reached[0])
+                    await self._raft.transfer_leadership(successor)
                 except RaftError as error:
                     _log.info("leadership was not handed over: %s", error)
             await asyncio.sleep(UNCALLED_MAX)
