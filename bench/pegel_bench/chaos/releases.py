@@ -12,11 +12,11 @@ from pathlib import Path
 PACKAGES = ("client", "controller", "broker", "tools")
 # By data directory format: the released commit that wrote it. The manual lists them too.
 RELEASES = {"format-1": "3e2cf1d", "format-2": "067ad7f6", "format-3": "7e0b35a9"}
-# The latest release, a development build of 0.5.0, and the one before it, 0.4.0.
-LATEST = "6628f0fc"
-PREVIOUS = "461fa4c1"
+# The latest release, 0.5.0, and the one before it, a development build of 0.5.0.
+LATEST = "7d26553e"
+PREVIOUS = "6628f0fc"
 # Upgrades are tested from each of these, beginning with 0.2.0 and 0.3.0. All write format 3.
-RECENT = ("e7b02192", "fe19cbc0", "19eeb08b", PREVIOUS, LATEST)
+RECENT = ("e7b02192", "fe19cbc0", "19eeb08b", "461fa4c1", PREVIOUS, LATEST)
 _ROOT = Path(__file__).resolve().parents[3]
 
 
