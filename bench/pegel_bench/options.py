@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 import click
 from click.core import ParameterSource
 
+from pegel.runtime.parsing.ack_modes import parse_acks
 from pegel_tools.cli.login import login_options, with_options
 from pegel_tools.cli.options import tls_options
 from pegel_tools.cli.value_types import SECONDS, Number
@@ -230,8 +231,11 @@ def numbers(text: str, hint: str, *, least: int = 1) -> list[int]:
 def choices(text: str, allowed: tuple[str, ...], hint: str) -> list[str]:
     """Parse a list of members of ``allowed``. Raises click.BadParameter."""
     names = [part.strip() for part in text.split(",")]
-    if hint == "--acks":  # Kafka's clients have both spellings
-        names = ["all" if name == "-1" else name for name in names]
+    if hint == "--acks":
+        try:
+            names = [str(parse_acks(name)) for name in names]
+        except ValueError as error:
+            raise click.BadParameter(str(error), param_hint=hint) from None
     found = list(dict.fromkeys(names))
     for name in found:
         if name not in allowed:

@@ -12,11 +12,12 @@ from typing import Literal, get_args
 from pegel.errors import PegelError
 from pegel.protocol.record_batch import Codec
 from pegel.runtime.arguments import check_number, check_text
+from pegel.runtime.parsing.ack_modes import parse_acks
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls
 
-Acks = Literal[0, 1, -1, "all"]
+Acks = Literal[0, 1, -1, "all", "leader", "0", "1", "-1"]
 Compression = Literal["none", "gzip", "snappy", "lz4", "zstd"]
 Partitioner = Literal["murmur2", "crc32"] | Callable[[bytes, int], int]
 OffsetReset = Literal["earliest", "latest", "none"]
@@ -166,8 +167,8 @@ class ProducerOptions:
     """Options of a producer.
 
     Attributes:
-        acks: 0 (no acknowledgement), 1 (written by the leader), "all" (written by every in-sync
-            replica).
+        acks: 0 (no acknowledgement), 1 or "leader" (written by the leader), "all" or -1 (written by
+            every in-sync replica). The numbers may be given as text.
         idempotent: retries cause neither duplicates nor reordering; needs acks="all". ``None``:
             enabled if acks allows it.
         compression_level: gzip 0 to 9, lz4 0 to 17, zstd -131072 to 22; higher is smaller and
@@ -201,10 +202,10 @@ class ProducerOptions:
     transaction_timeout: float = 60.0
 
     def __post_init__(self) -> None:
+        if self.acks not in (0, 1, -1):
+            object.__setattr__(self, "acks", parse_acks(self.acks))
         self._check_transactions()
         _check_times(self, "linger_ms", "delivery_timeout")
-        if self.acks not in {0, 1, -1, "all"}:
-            raise ValueError(f'acks must be 0, 1 or "all", not {self.acks!r}')
         if self.compression not in {"none", "gzip", "snappy", "lz4", "zstd"}:
             raise ValueError(
                 f"compression must be none, gzip, snappy, lz4 or zstd, not {self.compression!r}"
@@ -256,7 +257,7 @@ class ProducerOptions:
     @property
     def required_acks(self) -> int:
         """``acks`` as the protocol encodes it: 0, 1, or -1 for all."""
-        return -1 if self.acks == "all" else self.acks
+        return -1 if self.acks == "all" else int(self.acks)
 
     @property
     def is_idempotent(self) -> bool:

@@ -139,7 +139,10 @@ class LogTruncationError(BrokerError):
 
 
 class DeliveryTimeoutError(PegelError):
-    """A record was not acknowledged within ``delivery_timeout``; it may have been written."""
+    """A record was not acknowledged within ``delivery_timeout``.
+
+    The message says whether the record may have been written.
+    """
 
     default_code = ErrorCode.REQUEST_TIMED_OUT
     default_retriable = False

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, fields
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, SupportsIndex, cast
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, SupportsIndex, cast, overload
 
 from pegel.protocol.record_batch import RecordColumns
 from pegel.protocol.record_batch.fields import RecordFactory, RecordFields
@@ -205,6 +205,24 @@ class ConsumerBatch(Generic[K, V]):
 
     def __len__(self) -> int:
         return len(self.columns)
+
+    @overload
+    def __getitem__(self, index: SupportsIndex) -> ConsumerRecord[K, V]: ...
+
+    @overload
+    def __getitem__(self, index: slice) -> list[ConsumerRecord[K, V]]: ...
+
+    def __getitem__(
+        self, index: SupportsIndex | slice
+    ) -> ConsumerRecord[K, V] | list[ConsumerRecord[K, V]]:
+        """Return the record at an index, or a list of the records in a slice."""
+        if isinstance(index, slice):
+            return [self[one] for one in range(len(self))[index]]
+        try:
+            at = range(len(self))[index]
+        except IndexError:
+            raise IndexError(f"{self!r} has no record at index {index}") from None
+        return next(iter(self.part(at, at + 1)))
 
     def __iter__(self) -> Iterator[ConsumerRecord[K, V]]:
         return self._records(self.columns.keys, self.columns.values)

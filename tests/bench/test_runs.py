@@ -210,7 +210,7 @@ async def test_an_unreachable_bootstrap_address() -> None:
     ("arguments", "complaint"),
     [
         (["throughput", "-b", "host:no"], "is not an address"),
-        (["throughput", "--acks", "2"], "'2' is not one of 0, 1, all"),
+        (["throughput", "--acks", "2"], 'acks must be 0, 1 or "leader", or "all" or -1'),
         (["throughput", "--partitions", "1,x"], "is not a list such as 1,3,100"),
         (["throughput", "--processes", "2", "--partitions", "1"], "need as many partitions"),
         (["latency", "--client", "java"], "'java' is not one of"),

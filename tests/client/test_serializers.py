@@ -8,6 +8,7 @@ import pickle
 from datetime import date
 from itertools import islice
 
+import msgpack
 import pytest
 
 import pegel
@@ -149,3 +150,36 @@ def test_mistakes_are_reported_at_once() -> None:
 def test_formats(value: object) -> None:
     assert from_json(to_json(value)) == value
     assert from_msgpack(to_msgpack(value)) == value
+
+
+@pytest.mark.parametrize("key", [42, -1, 2**64 - 1, 1.5, None, True, b"a", (1, ("a", 2))])
+def test_msgpack_reads_the_keys_that_it_writes(key: object) -> None:
+    value = [{"quantities": {key: [3]}}]
+    assert from_msgpack(to_msgpack(value)) == value
+
+
+def test_msgpack_has_one_limit_for_writing_and_reading() -> None:
+    most = dict.fromkeys(range(4096)) | dict.fromkeys(map(str, range(5000)))
+    assert from_msgpack(to_msgpack(most)) == most
+    too_many = dict.fromkeys(range(4097))
+    with pytest.raises(ValueError, match="4097 keys"):
+        to_msgpack(too_many)
+    with pytest.raises(ValueError, match="4097 keys"):
+        from_msgpack(msgpack.packb(too_many))
+    with pytest.raises(ValueError, match="contains a map"):
+        from_msgpack(b"\x81\x80\x01")
+
+
+@pytest.mark.parametrize("deserializer", [None, bytes.decode])
+def test_a_batch_is_indexed_like_a_list(deserializer) -> None:
+    with served() as cluster, pegel.Client(cluster.bootstrap) as client:
+        cluster.add_topic("indexed")
+        client.send_many("indexed", [b"a", b"b", b"c"])
+        options = {"offset_reset": "earliest", "value_deserializer": deserializer}
+        with client.consumer("indexed", **options) as consumer:
+            batch = next(consumer.batches())
+    records = list(batch)
+    assert len(records) == 3
+    assert [batch[0], batch[-1], batch[::2]] == [records[0], records[-1], records[::2]]
+    with pytest.raises(IndexError, match="no record at index 3"):
+        batch[3]

@@ -20,7 +20,7 @@ from pegel_bench.options import (
     load_options,
     numbers,
 )
-from pegel_tools.cli.value_types import Number
+from pegel_tools.cli.value_types import AckChoice, Number
 
 # Options for crowds, and what they count.
 _CROWDS = {
@@ -181,7 +181,7 @@ def crowd(**options: Any) -> None:
     default=None,
     help="[default: 1,10,100,1000; replicas 1,2,3; record bytes 10 to 100,000]",
 )
-@click.option("--acks", type=click.Choice(ACKS[1:]), default="all", show_default=True)
+@click.option("--acks", type=AckChoice(ACKS[1:]), default="all", show_default=True)
 @click.option(
     "--rate",
     type=Number(min=1),

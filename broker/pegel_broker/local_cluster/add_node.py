@@ -137,7 +137,12 @@ def _running_cluster(directory: Path, data_dir: str) -> Layout:
     found = load(directory)
     start = f"`pegel up --data-dir {data_dir}`"
     if found is None:
-        raise click.ClickException(f"{directory} contains no cluster: start one with {start}")
+        raise click.ClickException(
+            f"{directory} contains no cluster of `pegel up`. To add a broker to a cluster that was "
+            "started with `pegel server`, run `pegel server --roles broker --node-id ID "
+            "--data-dir DIR --listen HOST:PORT --controllers LIST`, with a new id and the "
+            f"--controllers of the other nodes. For a new local cluster, start one with {start}"
+        )
     if not runs(directory, [i for i, place in found.nodes.items() if place.is_controller]):
         raise click.ClickException(
             f"the cluster in {directory} is not running, so no node can join: start it with "

@@ -57,6 +57,8 @@ class ProducerBatch:
         number, span: the batch's place in the order of the partition; halves share the span.
         maybe_written: an attempt with the current identity and sequence ended with an unknown
             result.
+        unrefused: how often the batch was sent without being refused before the append. While this
+            is 0, no log has the records.
         halves: the two parts of a batch that was split because the broker found it too large.
     """
 
@@ -88,6 +90,7 @@ class ProducerBatch:
         "span",
         "timestamps",
         "topic",
+        "unrefused",
         "values",
     )
 
@@ -121,6 +124,7 @@ class ProducerBatch:
         self.callbacks: Callbacks | None = None
         self.loss: Loss | None = None
         self.maybe_written = False
+        self.unrefused = 0
         self.number = 0
         self.span = 1
         self.halves: tuple[ProducerBatch, ProducerBatch] | None = None
@@ -212,11 +216,6 @@ class ProducerBatch:
             )
         return self.encoded
 
-    @property
-    def was_sent(self) -> bool:
-        """Whether a broker may have received the batch; False for a batch that only waited."""
-        return self.encoded is not None or self.sequence != NO_SEQUENCE
-
     def assign(self, identity: ProducerIdentity, sequence: int) -> None:
         """Set identity and sequence. Bytes already in transmission are left unchanged."""
         self.identity, self.sequence = identity, sequence
@@ -304,6 +303,7 @@ class ProducerBatch:
                 self.size * (end - start) // len(self.values),
             )
             half.span = self.span // 2
+            half.unrefused = self.unrefused
             half.number = self.number + (half.span if start else 0)
             # Those who already await a delivery will register again with the halves. For records
             # without a delivery, it is not known which half they are in.
@@ -545,8 +545,15 @@ class ManyDelivery:
 
     @property
     def was_sent(self) -> bool:
-        """Whether a broker may have received any of the records."""
-        return any(part.batch.was_sent for part in self._parts)
+        """Whether a broker may have appended any of the records."""
+        parts = list(self._parts)
+        while parts:
+            part = parts.pop()
+            if pieces := part.pieces():
+                parts += pieces
+            elif part.batch.unrefused:
+                return True
+        return False
 
     @property
     def count(self) -> int:

@@ -18,7 +18,6 @@ from pegel.errors import (
 )
 from pegel.producer.accumulator import PartitionQueue
 from pegel.producer.batch import ProducerBatch
-from pegel.producer.idempotence import NO_SEQUENCE
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import (
     PartitionProduceData,
@@ -77,6 +76,19 @@ _ACTIONS = {
 }
 
 
+# Brokers return these errors only before they append a batch. Others, such as
+# NOT_LEADER_OR_FOLLOWER, may also end the wait for the replicas.
+BEFORE_APPEND: Final = frozenset(
+    {
+        ErrorCode.NOT_ENOUGH_REPLICAS,
+        ErrorCode.CORRUPT_MESSAGE,
+        ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+        ErrorCode.MESSAGE_TOO_LARGE,
+        ErrorCode.RECORD_LIST_TOO_LARGE,
+    }
+)
+
+
 def action_for(code: ErrorCode, *, idempotent: bool) -> BatchAction:
     """What ``code`` means for a batch."""
     found = _ACTIONS.get(code)
@@ -91,7 +103,7 @@ def expired(
     batch: ProducerBatch, options: ProducerOptions, reason: PegelError | str | None
 ) -> DeliveryTimeoutError:
     """The error for a batch past its deadline; ``reason``: what it was waiting for."""
-    may = "may have been written" if batch.sequence != NO_SEQUENCE else "was not acknowledged"
+    may = "may have been written" if batch.unrefused else "was not written"
     why = f"; last error: {reason}" if isinstance(reason, PegelError) else f": {reason}"
     return DeliveryTimeoutError(
         f"{batch.topic}-{batch.partition}: no acknowledgement in {span(options.delivery_timeout)}"
@@ -115,6 +127,7 @@ def encode_all(
     for queue, batch in batches.items():
         try:
             batch.encode(codec, level, transactional=transactional)
+            batch.unrefused += 1
         except Exception as error:
             failed[queue] = PegelError(
                 f"{batch.topic}-{batch.partition}: cannot encode {counted(len(batch), 'record')}: "

@@ -34,6 +34,7 @@ from pegel.producer.losses import Losses
 from pegel.producer.partitioner import key_partitioner
 from pegel.producer.producer_id import ask_identity
 from pegel.producer.requests import (
+    BEFORE_APPEND,
     THROTTLED_FROM,
     BatchAction,
     Batches,
@@ -551,7 +552,10 @@ class Sender:
         nodes: list[NodeEndpoint],
         now: float,
     ) -> None:
-        what = action_for(to_error_code(answer.error_code), idempotent=self._idempotent)
+        code = to_error_code(answer.error_code)
+        if code in BEFORE_APPEND:
+            batch.unrefused -= 1
+        what = action_for(code, idempotent=self._idempotent)
         if what is BatchAction.DONE:
             self._on_written(queue, batch, BatchResult(-1, -1))
             return

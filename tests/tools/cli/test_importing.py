@@ -149,7 +149,9 @@ async def test_unsent_lines_are_not_mentioned() -> None:
         assert (code, err) == (1, "pegel: topic 't' has partitions 0 to 1, not 2\n")
         lines = b'{"value": "1", "partition": 0}\n{"value": "1", "partition": 2}\n'
         code, _, err = await pegel(cluster, "produce", "t", "--json-lines", stdin=lines)
-        assert (code, err) == (1, "pegel: topic 't' has partitions 0 to 1, not 2\n")
+        assert code == 1
+        assert err.startswith("pegel: topic 't' has partitions 0 to 1, not 2, which the input")
+        assert err.endswith("with --partition 0\n")
         code, _, err = await pegel(cluster, "produce", "t", "--from-line", "4", stdin=b"a\nb\n")
         assert (code, err) == (
             1,
@@ -224,3 +226,40 @@ async def test_refused_lines_among_written_ones_are_named(
     last = len(text.splitlines())
     assert job.told().startswith(f"everything up to line {last:,} is written except {named}: ")
     assert re.findall(r"--from-line (\w+)", job.told()) in ([], [str(last + 1)])
+
+
+@pytest.mark.process
+async def test_a_file_is_one_record_and_its_offset_is_printed() -> None:
+    content = b"\xff\xfe{\r\n\n" * 100 + b"\r"
+    async with fake_cluster() as cluster:
+        topic = cluster.add_topic("t")
+        found = await pegel(cluster, "produce", "t", "--print-offsets", stdin=b"1\n2\n")
+        assert found == (0, "t-0: offsets 0 to 1\n", "")
+        options = ["--one-record", "--key", "cat", "--print-offsets", "--acks", "leader"]
+        found = await pegel(cluster, "produce", "t", *options, stdin=content)
+        assert found == (0, "t-0: offset 2\n", "")
+        assert _values(topic) == [b"1", b"2", content]
+        _, out, _ = await pegel(cluster, "consume", "t", "--offset", "2", "--exit-at-end", "--json")
+        assert '"key": "cat"' in out
+
+
+@pytest.mark.process
+async def test_a_copy_into_too_few_partitions_names_the_ways_out() -> None:
+    async with fake_cluster() as cluster:
+        cluster.add_topic("t")
+        line = b'{"value": "a", "partition": 2}'
+        code, _, err = await pegel(cluster, "produce", "t", "--json-lines", stdin=line)
+    assert code == 1
+    assert "`pegel topics grow t --partitions N`, at least 3" in err
+    assert "--partition 0" in err
+
+
+@pytest.mark.ci
+@pytest.mark.process
+async def test_lines_that_were_refused_before_the_append_are_not_in_doubt() -> None:
+    async with fake_cluster() as cluster:
+        cluster.add_topic("t")
+        cluster.script(ApiKey.PRODUCE, *[ErrorCode.NOT_ENOUGH_REPLICAS] * 999)
+        code, _, err = await pegel(cluster, "produce", "t", "--timeout", "2", stdin=b"1\n")
+    assert code == 1
+    assert err.endswith("nothing was written\n")

@@ -6,7 +6,7 @@ import asyncio
 import sys
 import time
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from pegel.errors import BrokerError, DeliveryTimeoutError, PegelError, RecordTooLargeError
@@ -20,6 +20,7 @@ from pegel_tools.cli.output import echo, print_json, show_progress
 if TYPE_CHECKING:
     from pegel.producer.batch import ManyDelivery
     from pegel.producer.producer import Producer
+    from pegel.types import OffsetRange
 
 # Acknowledgements are checked at most this many calls late, so that a failure ends the command
 # early.
@@ -108,8 +109,16 @@ class Import:
     """
 
     def __init__(
-        self, producer: Producer, topic: str, partition: int | None, split: Split, first_line: int
+        self,
+        producer: Producer,
+        topic: str,
+        partition: int | None,
+        split: Split,
+        first_line: int,
+        *,
+        on_written: Callable[[OffsetRange], None] = lambda _: None,
     ) -> None:
+        self._on_written = on_written
         self._producer, self._topic, self._partition = producer, topic, partition
         self._split = split
         self._before = first_line - 1
@@ -143,9 +152,10 @@ class Import:
             if not chunk:
                 self._is_all_sent = True
                 break
-            only = chunk[0] if lines.count == 1 else b""
+            only = chunk[0] if lines.count == 1 and not lines.is_whole else b""
             wrong = await self._write_chunk(chunk, lines.count - len(chunk))
-            if wrong is None and lines.count == len(chunk) and begins_indented_json(chunk[0]):
+            is_first = lines.count == len(chunk) and not lines.is_whole
+            if wrong is None and is_first and begins_indented_json(chunk[0]):
                 echo(
                     "pegel: the input looks like indented JSON, but each of its lines becomes a "
                     f"record; {ONE_PER_LINE}",
@@ -214,7 +224,16 @@ class Import:
             done = through if partition == order[0] else 0
             indexes = chosen[partition]
             lines = [numbers[index] for index in indexes] if numbers else ()
-            await self._send_to(partition, columns.of(indexes), lines, done, through, longest)
+            try:
+                await self._send_to(partition, columns.of(indexes), lines, done, through, longest)
+            except PegelError as error:
+                if partition is None or not str(error).endswith(f", not {partition}"):
+                    raise
+                raise PegelError(
+                    f"{error}, which the input names; give it as many partitions as the original "
+                    f"has (`pegel topics grow {self._topic} --partitions N`, at least "
+                    f"{partition + 1}), or write everything to one partition with --partition 0"
+                ) from None
 
     async def _send_to(
         self,
@@ -243,7 +262,7 @@ class Import:
     async def _check(self) -> None:
         sent = self._unchecked[0]
         try:
-            self.acknowledged += (await sent.delivery).count
+            result = await sent.delivery
         except PegelError as error:
             if isinstance(error, RecordTooLargeError):
                 self._too_large = self._too_large or sent.longest
@@ -252,7 +271,10 @@ class Import:
             error.__notes__ = [note for note in notes if "records of the call" not in note]
             raise
         self._unchecked.popleft()
+        self.acknowledged += result.count
         self.written = max(self.written, sent.through)
+        for written in result.ranges:
+            self._on_written(written)
 
     async def settle(self) -> None:
         """Find out what became of the remaining lines, after the producer was closed."""

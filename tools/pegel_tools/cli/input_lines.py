@@ -18,10 +18,11 @@ class InputLines:
     """Reads a file in a separate thread, as a terminal or pipe may be silent for a long time.
 
     It is a daemon thread, so that Ctrl-C does not have to wait for the end of a read.
+    With ``whole``, all of the input counts as one line.
     """
 
-    def __init__(self, fd: int, encoding: str | None) -> None:
-        self._fd = fd
+    def __init__(self, fd: int, encoding: str | None, *, whole: bool = False) -> None:
+        self._fd, self.is_whole = fd, whole
         self._text = None if encoding == BYTES else Utf8Stream(encoding)
         self._loop = asyncio.get_running_loop()
         self._chunks: asyncio.Queue[bytes | OSError] = asyncio.Queue()
@@ -70,12 +71,14 @@ class InputLines:
             self._room.release()
             if not chunk:
                 self._chunks.put_nowait(b"")
-            first, *lines = self._as_utf8(chunk).split(b"\n")
+            data = self._as_utf8(chunk)
+            first, *lines = [data] if self.is_whole else data.split(b"\n")
             self._rest.append(first)
             self._rest_size += len(first)
             if self._rest_size > MAX_BATCH_BYTES:
+                what = "the input" if self.is_whole else f"line {self.count + 1}"
                 raise RecordTooLargeError(
-                    f"line {self.count + 1} is longer than {MAX_BATCH_BYTES} bytes, "
+                    f"{what} is longer than {MAX_BATCH_BYTES} bytes, "
                     "the most that fits in a request"
                 )
             if lines:
@@ -84,10 +87,10 @@ class InputLines:
                 self._rest_size = len(self._rest[0])
             if not chunk:
                 last, self._rest, self._text = b"".join(self._rest), [], None
-                lines += [last] if last else []
+                lines += [last] if last or (self.is_whole and not self.count) else []
             if lines or not chunk:
                 self.count += len(lines)
-                return [line.removesuffix(b"\r") for line in lines]
+                return lines if self.is_whole else [line.removesuffix(b"\r") for line in lines]
 
     def _as_utf8(self, chunk: bytes) -> bytes:
         from pegel.errors import PegelError

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import sys
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Literal, cast
+from typing import TYPE_CHECKING, Literal, cast
 
 import click
 
-from pegel.producer.lines import JsonLines, PlainLines, Split
+from pegel.producer.lines import Columns, JsonLines, PlainLines, Split
+from pegel.runtime.parsing.ack_modes import parse_acks
 from pegel_tools.cli.input_lines import BYTES, InputLines
 from pegel_tools.cli.options import (
     cluster_options,
@@ -21,7 +23,11 @@ from pegel_tools.cli.options import (
     parse_pairs,
     run,
 )
-from pegel_tools.cli.value_types import PARTITION
+from pegel_tools.cli.output import echo, print_json
+from pegel_tools.cli.value_types import PARTITION, AckChoice
+
+if TYPE_CHECKING:
+    from pegel.types import OffsetRange
 
 # A delivery fails when there is no progress (``--timeout``), not because many records are queued.
 _DELIVERY_TIMEOUT_MIN = 600.0
@@ -45,11 +51,35 @@ def _known_encoding(
     return name
 
 
+def _with_key(split: Split, key: bytes) -> Split:
+    def keyed(lines: list[bytes], before: int) -> Columns:
+        columns = split(lines, before)
+        return columns._replace(keys=[key] * len(columns.values))
+
+    return keyed
+
+
+def _print_offsets(records: OffsetRange, as_json: bool) -> None:
+    first, last = records.first_offset, records.first_offset + records.count - 1
+    if as_json:
+        place = {"topic": records.topic, "partition": records.partition}
+        print_json({**place, "first_offset": first, "records": records.count})
+        return
+    offsets = f"offset {first}" if first == last else f"offsets {first} to {last}"
+    echo(f"{records.topic}-{records.partition}: {offsets if first >= 0 else 'offset unknown'}")
+
+
 @click.command()
 @click.argument("topic")
 @cluster_options
 @click.option(
     "-k", "--key-separator", metavar="S", help=r"Separates the key from the value (\t is a tab)."
+)
+@click.option("--key", metavar="KEY", help="Give every record this key.")
+@click.option(
+    "--one-record",
+    is_flag=True,
+    help="Write all of the input as a single record, unchanged: a picture, or indented JSON.",
 )
 @click.option(
     "-H",
@@ -82,11 +112,11 @@ def _known_encoding(
 )
 @click.option(
     "--acks",
-    type=click.Choice(["0", "1", "all"], case_sensitive=False),
+    type=AckChoice(["0", "1", "all"]),
     default="all",
     show_default=True,
-    help="Who must have a record before it is acknowledged: nobody, the leader, or all in-sync "
-    "replicas.",
+    help="Who must have a record before it is acknowledged: nobody (0), the leader (1 or "
+    "`leader`), or all in-sync replicas (all or -1).",
 )
 @click.option(
     "--compression",
@@ -101,12 +131,19 @@ def _known_encoding(
     metavar="N",
     help="Start at line N, to continue an import that stopped there.",
 )
+@click.option(
+    "--print-offsets",
+    is_flag=True,
+    help="Print the partition and offsets of records as they are acknowledged.",
+)
 @json_option("Print what was written as one JSON document.")
 def produce(
     topic: str,
     bootstrap: str,
     timeout: float,
     key_separator: str | None,
+    key: str | None,
+    one_record: bool,
     header: tuple[str, ...],
     json_lines: bool,
     encoding: str | None,
@@ -114,6 +151,7 @@ def produce(
     acks: str,
     compression: str,
     from_line: int,
+    print_offsets: bool,
     as_json: bool,
     adapt: Callable[[Split], Split] | None = None,  # for an add-on that extends this command
 ) -> None:
@@ -124,6 +162,7 @@ def produce(
     \b
     seq 1000 | pegel produce numbers
     echo "alice:10 euros" | pegel produce payments --key-separator :
+    pegel produce photos --one-record --key cat --print-offsets < cat.jpg
     pegel produce logs --compression zstd < app.log
     echo '{"key": "alice", "value": {"euros": 10}, "headers": {"from": "shop"}}' |
         pegel produce payments --json-lines
@@ -134,6 +173,13 @@ def produce(
         raise click.UsageError(
             "a JSON line contains its key: leave out --key-separator or --json-lines"
         )
+    if (key is not None or one_record) and (json_lines or key_separator is not None):
+        raise click.UsageError(
+            "--key and --one-record take the input as values: leave out --key-separator and "
+            "--json-lines"
+        )
+    if print_offsets and acks == "0":
+        raise click.UsageError("with --acks 0, no broker reports offsets: use --acks 1 or all")
     separator = None
     if key_separator is not None:
         separator = key_separator.replace("\\t", "\t").encode()
@@ -145,23 +191,31 @@ def produce(
         split: Split = JsonLines(headers)
     else:
         split = PlainLines(separator, headers)
+    if key is not None:
+        split = _with_key(split, os.fsencode(key))
     if adapt is not None:
         split = adapt(split)
+
+    def on_written(records: OffsetRange) -> None:
+        if print_offsets:
+            _print_offsets(records, as_json)
 
     async def work() -> None:
         from pegel.errors import PegelError
         from pegel_tools.cli.importing import Import, carry_out
 
-        lines = InputLines(sys.stdin.fileno(), encoding)
+        lines = InputLines(
+            sys.stdin.fileno(), encoding or (BYTES if one_record else None), whole=one_record
+        )
         ended = ""
         async with connect(bootstrap, timeout) as client:
             producer = client.producer(
-                acks=cast(Literal[0, 1, "all"], acks if acks == "all" else int(acks)),
+                acks=parse_acks(acks),
                 compression=cast(Literal["none", "gzip", "snappy", "lz4", "zstd"], compression),
                 linger_ms=2.0,
                 delivery_timeout=max(timeout, _DELIVERY_TIMEOUT_MIN),
             )
-            job = Import(producer, topic, partition, split, from_line)
+            job = Import(producer, topic, partition, split, from_line, on_written=on_written)
             try:
                 await carry_out(job, lines, timeout)
             except PegelError as error:

@@ -9,6 +9,7 @@ from typing import Any, Generic, TypeVar
 
 import click
 
+from pegel.runtime.parsing.ack_modes import parse_acks
 from pegel.runtime.parsing.addresses import Address, parse_address
 from pegel.runtime.parsing.sizes import parse_rate
 from pegel.runtime.parsing.times import parse_duration, parse_time
@@ -47,6 +48,17 @@ class Number(click.FloatRange):
     def _describe_range(self) -> str:
         """For the help text, where Click writes ``x<=None`` if there are no limits."""
         return "" if self.min is None and self.max is None else super()._describe_range()
+
+
+class AckChoice(click.Choice):  # type: ignore[type-arg]
+    """Some of the ack modes "0", "1" and "all"; "leader" stands for "1", and "-1" for "all"."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        try:
+            mode = str(parse_acks(value))
+        except ValueError as error:
+            self.fail(str(error), param, ctx)
+        return super().convert(mode, param, ctx)
 
 
 class Directory(click.Path):

@@ -73,7 +73,8 @@ def produce(
         return
     if not schema_registry:
         raise click.UsageError("a schema needs a registry: add --schema-registry URL")
-    if key_schema is not None and options["key_separator"] is None and not options["json_lines"]:
+    has_keys = options["json_lines"] or (options["key_separator"], options["key"]) != (None, None)
+    if key_schema is not None and not has_keys:
         raise click.UsageError("--key-schema needs keys: add --key-separator or --json-lines")
 
     from pegel.addons.schemas.registry import Registry

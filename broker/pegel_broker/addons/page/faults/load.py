@@ -14,10 +14,10 @@ from typing import TypedDict
 
 from pegel import AsyncClient
 from pegel.cluster.list_offsets import LATEST
-from pegel.config import Acks
 from pegel.errors import PegelError
 from pegel.producer.producer import Producer
 from pegel.runtime import Clock
+from pegel.runtime.parsing.ack_modes import parse_acks
 from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition
 
@@ -34,7 +34,6 @@ _STARTING_SECONDS = 3.0
 _HEARD_MAX = 10_000
 # The load stops after this many seconds without viewers, as it fills the disk.
 UNSEEN_MAX = 600.0
-ACKS: dict[str, Acks] = {"0": 0, "1": 1, "all": "all"}
 
 
 class LoadCounts(TypedDict):
@@ -148,7 +147,7 @@ class ProbeLoad:
         return self._client
 
     async def _run(self, client: AsyncClient) -> None:
-        producer = client.producer(acks=ACKS[self.acks], idempotent=self.acks == "all")
+        producer = client.producer(acks=parse_acks(self.acks), idempotent=self.acks == "all")
         run, marks = self._run_name, self._marks
         try:
             while self._clock.monotonic() < self._seen_at + UNSEEN_MAX:

@@ -19,7 +19,8 @@ from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import RealDisk, ThreadDiskQueue
 from pegel.runtime.network import Listener, RealNetwork, accept_at
-from pegel_broker.addons.page.faults.load import ACKS, TOPIC, ProbeLoad
+from pegel.runtime.parsing.ack_modes import parse_acks
+from pegel_broker.addons.page.faults.load import TOPIC, ProbeLoad
 from pegel_broker.addons.page.faults.owner import OwnerLogin
 from pegel_broker.addons.page.faults.timeline import failure_timeline
 from pegel_broker.addons.page.routes import schemas_of
@@ -130,9 +131,10 @@ class FaultPage:
         if not given.has("on"):
             await self._load.stop()
             return {"on": False}
-        acks = given.text("acks", "all")
-        if acks not in ACKS:
-            raise ArgumentError(f"acks must be one of {', '.join(ACKS)}, not {acks!r:.40}")
+        try:
+            acks = str(parse_acks(given.text("acks", "all")))
+        except ValueError as error:
+            raise ArgumentError(str(error)) from None
         try:
             await self._load.start(acks)
         except ConnectionFailedError:

@@ -1,0 +1,47 @@
+"""The spellings of the ack modes, and what an error says about a record's fate."""
+
+import pytest
+
+from dev.support.fake_broker import FakeCluster
+from pegel import AsyncClient
+from pegel.config import ProducerOptions
+from pegel.errors import DeliveryTimeoutError
+from pegel.protocol.api_keys import ApiKey
+from pegel.protocol.errors import ErrorCode
+
+
+@pytest.mark.parametrize(
+    ("written", "read_back", "sent"),
+    [(0, 0, 0), ("0", 0, 0), (1, 1, 1), ("1", 1, 1), ("leader", 1, 1), (" Leader", 1, 1),
+     ("all", "all", -1), ("ALL", "all", -1), (-1, -1, -1), ("-1", "all", -1)],
+)  # fmt: skip
+def test_ack_modes_are_accepted_as_people_write_them(written, read_back, sent) -> None:
+    options = ProducerOptions(acks=written)
+    assert (options.acks, options.required_acks) == (read_back, sent)
+    assert options.is_idempotent == (sent == -1)
+
+
+@pytest.mark.parametrize("written", [2, "2", "quorum", "", None, [1]])
+def test_a_refusal_names_all_ack_modes(written) -> None:
+    with pytest.raises(ValueError, match='0, 1 or "leader", or "all" or -1'):
+        ProducerOptions(acks=written)
+
+
+@pytest.mark.parametrize("idempotent", [True, False])
+@pytest.mark.parametrize(
+    ("first", "fate"),
+    [
+        (ErrorCode.NOT_ENOUGH_REPLICAS, "was not written"),
+        (ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, "may have been written"),
+        (ErrorCode.NOT_LEADER_OR_FOLLOWER, "may have been written"),
+    ],
+)
+async def test_a_record_is_in_doubt_only_if_an_attempt_may_have_been_appended(
+    first, fate, idempotent
+) -> None:
+    async with FakeCluster(1) as cluster, AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        cluster.script(ApiKey.PRODUCE, first, *[ErrorCode.NOT_ENOUGH_REPLICAS] * 999)
+        async with client.producer(idempotent=idempotent, delivery_timeout=1.3) as producer:
+            with pytest.raises(DeliveryTimeoutError, match=f"the record {fate}$"):
+                await producer.send("t", b"x")
