@@ -22,11 +22,12 @@ QUICK_HINT = { code=$$?; test $$code != 5 || echo "No quick test matches. Slower
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile)
 
-# Pegel alone, which is enough to run it.
-$(INSTALLED): pyproject.toml
+# Pegel alone, which is enough to run it; with its C kernel, if there is a compiler.
+KERNEL := client/pegel/protocol/record_batch/kernel/kernel.c
+$(INSTALLED): pyproject.toml $(KERNEL)
 	@$(PYTHON) -c 'import sys; sys.exit(0 if sys.version_info >= (3, 11) else "Pegel needs Python 3.11 or newer; run: make setup PYTHON=/path/to/python3.11")'
 	test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)
-	PEGEL_COMPILE=0 $(BIN)/python -m pip install --quiet --disable-pip-version-check $(WHEELS) --editable .
+	PEGEL_COMPILE=$(or $(PEGEL_COMPILE),kernel) $(BIN)/python -m pip install --quiet --disable-pip-version-check $(WHEELS) --editable .
 	$(BIN)/python -m compileall -q -j 0 client tools controller broker bench deploy
 	@touch $@
 
@@ -47,7 +48,7 @@ $(STAMP): $(TESTABLE)
 COMPILED := $(VENV)/compiled
 WITH_COMPILED := PYTHONPATH="$(abspath $(COMPILED))"
 SOURCES := $(shell find client tools controller broker bench deploy -name '*.py')
-$(COMPILED): $(INSTALLED) hatch_build.py $(SOURCES)
+$(COMPILED): $(INSTALLED) hatch_build.py kernel_build.py $(SOURCES)
 	@echo "compiling, which takes minutes"; rm -rf $@ $@.new; touch $@.began
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --target $@.new .
 	@mv $@.new $@ && touch -r $@.began $@ && $(WITH_COMPILED) $(BIN)/python -m pegel --version

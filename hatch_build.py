@@ -1,16 +1,15 @@
-"""Compiles the modules that each record or batch passes through, with mypyc.
+"""Compiles the C kernel, and with mypyc the modules that each request or record passes through.
 
-``PEGEL_COMPILE=1`` fails if that is not possible, and ``PEGEL_COMPILE=0`` builds a wheel for any
-system. By default, they are compiled if there is a C compiler. An editable installation never gets
-them: Python would go on importing them after their sources have changed.
+By default, both are compiled if there is a C compiler. ``PEGEL_COMPILE=1`` fails if that is not
+possible, ``PEGEL_COMPILE=kernel`` leaves out the modules, which take minutes, and
+``PEGEL_COMPILE=0`` builds a wheel for any system. An editable installation never gets the modules:
+Python would go on importing them after their sources have changed.
 """
 
 from __future__ import annotations
 
 import os
-import shlex
-import subprocess
-import sys
+import runpy
 import sysconfig
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -21,6 +20,7 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
+_KERNEL = runpy.run_path(str(Path(__file__).with_name("kernel_build.py")))
 _TOOLS = ["mypy[mypyc]>=2.5", "setuptools>=77"]
 # docs/contributing/compiling.md says which modules qualify, and how compiled code differs.
 _OF_CLIENT = (
@@ -47,7 +47,6 @@ _OF_CLIENT = (
     "protocol/record_batch/retain",
     "protocol/record_batch/series",
     "protocol/record_batch/varint",
-    "protocol/record_batch/walk",
     "protocol/wire",
     "sync/open_rows",
     "sync/pending_record",
@@ -128,55 +127,62 @@ class CompileHook(BuildHookInterface[Any]):
 
     def dependencies(self) -> list[str]:
         """Only if they will be used: without a compiler, pip may be unable to install them."""
-        return _TOOLS if _is_wanted() is not False and _has_compiler() else []
+        return _TOOLS if _setting() in {"", "1"} and _compiler() else []
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
-        if version == "editable" or _is_wanted() is False:
+        if _setting() == "0":
             return
         self._folder = TemporaryDirectory()
+        files = self._try("its C kernel", _compile_kernel)
+        if files and version != "editable" and _setting() != "kernel":
+            modules = self._try("compiled modules", _compile_modules)
+            files |= modules
+            build_data["infer_tag"] = bool(modules)
+        if files and not build_data.get("infer_tag"):
+            platform = sysconfig.get_platform().replace("-", "_").replace(".", "_")
+            build_data["tag"] = f"cp311-abi3-{platform}"
+        build_data["pure_python"] = not files
+        build_data["force_include_editable" if version == "editable" else "force_include"] |= files
+
+    def _try(self, what: str, compile_in: Callable[[Path], dict[str, str]]) -> dict[str, str]:
+        """Return the compiled files. After a failure, return none, unless they are required."""
+        assert self._folder is not None
         try:
-            modules = _compile(Path(self._folder.name))
+            return compile_in(Path(self._folder.name))
         except (Exception, SystemExit) as error:  # mypyc exits if it finds an error
-            if _is_wanted():
+            if _setting() == "1":
                 raise
-            self.app.display_warning(f"Pegel is built without compiled modules: {error!r}")
-            return
-        build_data["force_include"].update(modules)
-        build_data["infer_tag"], build_data["pure_python"] = True, False
+            self.app.display_warning(f"Pegel is built without {what}: {error}")
+            return {}
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
         if self._folder is not None:
             self._folder.cleanup()
 
 
-def _is_wanted() -> bool | None:
-    """Whether compiled modules were asked for or declined; None if neither."""
-    said = os.environ.get("PEGEL_COMPILE", "")
-    if said not in {"", "0", "1"}:
-        raise ValueError(f"PEGEL_COMPILE is 0 or 1, not {said!r}")
-    if said:
-        return said == "1"
-    return True if os.environ.get("HATCH_BUILD_HOOKS_ENABLE") in {"1", "true"} else None
+def _setting() -> str:
+    """Return the value of ``PEGEL_COMPILE``, or "" for the default."""
+    said = os.environ.get("PEGEL_COMPILE", "").strip().lower()
+    if said not in {"", "0", "1", "kernel"}:
+        raise ValueError(f"PEGEL_COMPILE is 0, 1 or kernel, not {said!r}")
+    return said or ("1" if os.environ.get("HATCH_BUILD_HOOKS_ENABLE") in {"1", "true"} else "")
 
 
-@cache
-def _has_compiler() -> bool:
-    """Whether the C compiler works and finds Python's headers. On macOS, ``cc`` may be a stub."""
-    if sys.implementation.name != "cpython":
-        return False
-    compiler = shlex.split(os.environ.get("CC") or sysconfig.get_config_var("CC") or "cc")
-    command = [*compiler, "-I", sysconfig.get_path("include"), "-fsyntax-only", "-x", "c", "-"]
-    try:
-        subprocess.run(command, input=b"#include <Python.h>\n", capture_output=True, check=True)
-    except (OSError, subprocess.CalledProcessError):
-        return False
-    return True
+_compiler = cache(_KERNEL["find_compiler"])
 
 
-def _compile(folder: Path) -> dict[str, str]:
-    """Build the extension modules in ``folder``; returns their paths there and in the wheel."""
-    if not _has_compiler():
+def _compile_kernel(folder: Path) -> dict[str, str]:
+    """Build the kernel in ``folder``; returns its path there and in the wheel."""
+    if not _compiler():
         raise RuntimeError("there is no C compiler, or Python's C headers are not installed")
+    if sysconfig.get_config_var("Py_GIL_DISABLED"):
+        raise RuntimeError("a free-threaded Python lacks the stable ABI")
+    built = _KERNEL["compile_kernel"](_compiler(), folder)
+    return {str(built): built.name}
+
+
+def _compile_modules(folder: Path) -> dict[str, str]:
+    """Build the extension modules in ``folder``; returns their paths there and in the wheel."""
     from setuptools import Distribution  # before mypyc, which adapts to it
     from setuptools.command.build_ext import build_ext
     from mypyc.build import mypycify  # isort: skip

@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 
+from pegel.protocol.build import BUILD
 from pegel.protocol.record_batch.fields import IS_COMPILED
 from pegel.runtime.version import current_version
 from pegel_bench.interpreter import is_optimized
@@ -30,6 +31,7 @@ def environment() -> dict[str, object]:
         "python": platform.python_version(),
         "python_optimized": is_optimized(),
         "compiled": IS_COMPILED,
+        "build": BUILD,
         "packages": {
             "pegel": current_version(),
             **{name: _version(name) for name in ("uvloop", "confluent-kafka")},

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from pegel.protocol.build import ADVICE
 from pegel_bench import interpreter
 from pegel_bench.advice import with_advice
 from pegel_bench.costs import Costs
@@ -113,6 +114,8 @@ class Report:
         notes = [f"{row.target}, {row.label}: {note}" for row in self.rows for note in row.notes]
         if self.environment.get("python_optimized") is False:
             notes.append(interpreter.NOTE)
+        if advice := ADVICE.get(self.environment.get("build", "")):
+            notes.append(advice)
         return list(dict.fromkeys(notes))
 
 

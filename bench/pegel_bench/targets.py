@@ -14,7 +14,7 @@ from typing import TypeVar
 import pegel
 from pegel.config import ClientOptions, parse_bootstrap
 from pegel.errors import ConnectionFailedError, NoTokenError, PegelError, is_shut_out
-from pegel.protocol.record_batch.fields import BUILD
+from pegel.protocol.build import BUILD
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.interpreter import is_optimized

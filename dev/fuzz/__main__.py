@@ -2,7 +2,7 @@
 
 ``python -m dev.fuzz --seconds 60 [--target broker] [--seed 0]``: each seed is one life of a
 target. If Atheris is installed and there are at least 60 seconds, half of them are for
-coverage-guided inputs.
+coverage-guided inputs. Without a target, the C kernel is then fuzzed for a quarter of that time.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import os
 import sys
 import time
 
-from dev.fuzz import guided
+from dev.fuzz import guided, kernel
 from dev.fuzz.campaign import FRAMES_OF_A_LIFE, Figures
 from dev.fuzz.lives import Turn, lives
 from dev.fuzz.targets import TARGETS
@@ -56,6 +56,9 @@ def main() -> int:
             for figures in guided.run_some(targets, share):
                 failed += bool(figures.failure)
                 print(figures, flush=True)
+    if options.target is None and options.lives is None and not work.interrupted:
+        with work:
+            failed += bool(kernel.run_sanitized(seconds / 4, options.seed))
     return work.exit_code(failed)
 
 

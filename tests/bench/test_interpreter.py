@@ -32,6 +32,15 @@ def test_a_distributions_debug_build_is_not_trusted():
 @pytest.mark.parametrize(("is_optimized", "notes"), [(True, []), (False, [interpreter.NOTE])])
 def test_a_result_records_the_build_and_notes_a_slow_one(monkeypatch, is_optimized, notes):
     monkeypatch.setattr(environment, "is_optimized", lambda: is_optimized)
+    monkeypatch.setattr(environment, "BUILD", "compiled")
     result = replace(report(), environment=environment.environment())
     assert result.environment["python_optimized"] is is_optimized
     assert result.notes == notes
+
+
+@pytest.mark.parametrize("build", ["interpreted", "kernel-only"])
+def test_a_result_says_how_to_get_a_faster_build_of_pegel(monkeypatch, build):
+    monkeypatch.setattr(environment, "is_optimized", lambda: True)
+    monkeypatch.setattr(environment, "BUILD", build)
+    (note,) = replace(report(), environment=environment.environment()).notes
+    assert "`pip install .`" in note

@@ -25,14 +25,14 @@ import asyncio
 import pegel
 from pegel.consumer import cursor
 from pegel.producer import batch, reservations, sender
-from pegel.protocol.record_batch import encode, records as decoder, retain, series, walk
+from pegel.protocol.record_batch import encode, records as decoder, retain, series
 from pegel.sync import open_rows
 from pegel.testing import LocalCluster
 from pegel_broker.log import partition_log
 from pegel_broker.log.compaction import key_table
 
 of_clients = batch, cursor, decoder, encode, open_rows, reservations, sender, series
-for module in (*of_clients, key_table, partition_log, retain, walk):
+for module in (*of_clients, key_table, partition_log, retain):
     assert not module.__file__.endswith(".py"), module
 values = [b"x" * (i % 300) for i in range(3000)]
 headers = [[("name", b"%d" % i)] if i % 7 == 0 else [] for i in range(3000)]

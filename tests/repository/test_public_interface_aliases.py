@@ -23,7 +23,9 @@ REMOVED = (
     "pegel.producer.frames",  # a hand-written codec; the generated one replaces it
     "pegel.producer.loan",
     "pegel.protocol.record_batch.plain",
+    "pegel.protocol.record_batch.repeats",
     "pegel.protocol.record_batch.varied",
+    "pegel.protocol.record_batch.walk",
     "pegel_broker.coordinator.state.seats",
     "pegel_broker.log.maintenance",
     "pegel_broker.log.sealing",

@@ -504,6 +504,8 @@ def _core_files() -> list[Path]:
         path = ROOT / entry
         assert path.exists(), f"{entry} is listed as a core but does not exist"
         found += files(path) if path.is_dir() else [path]
+    # This file chooses between two pure implementations, once, when it is imported.
+    found.remove(ROOT / "client/pegel/protocol/record_batch/kernel/__init__.py")
     return found
 
 

@@ -14,7 +14,7 @@ import click
 from rich.console import Console
 
 from pegel.errors import PegelError
-from pegel.protocol.record_batch.fields import BUILD
+from pegel.protocol.build import BUILD
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.aged import report

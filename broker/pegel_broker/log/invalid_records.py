@@ -12,8 +12,8 @@ from itertools import chain, islice
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import NO_TIMESTAMP, BatchHeader
 from pegel.protocol.record_batch.examine import list_records
+from pegel.protocol.record_batch.kernel import WalkedRecord
 from pegel.protocol.record_batch.varint import decode as read_varint
-from pegel.protocol.record_batch.walk import WalkedRecord
 from pegel_broker.log.config import LogConfig
 from pegel_broker.log.errors import LogError, MissingKeyError, RejectedRecordsError
 

@@ -10,30 +10,38 @@ from typing import Any
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
+    CONTROL,
+    TRANSACTIONAL,
+    BatchHeader,
     read_header,
     set_base_offset,
     set_leader_epoch,
     set_log_append_time,
 )
-from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.control import EndMarker, encode_marker, read_marker
+from pegel.protocol.record_batch.kernel import DETAILS, UNLIMITED, Run, scan
 from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.log.checkpoint_files import CLEANER_FILE, HIGH_WATERMARK_FILE
 from pegel_broker.log.config import LONG_MAX, LogConfig
+from pegel_broker.log.copied_batches import check_copied_batches
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.errors import CorruptLogError, LogError
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.leader_epochs import LeaderEpochs
 from pegel_broker.log.loading.load import LoadedLog
 from pegel_broker.log.producers.aborted_transactions import aborted_within
-from pegel_broker.log.producers.producer_state import EPOCH_FOR_EACH, ProducerTable
+from pegel_broker.log.producers.producer_state import (
+    EPOCH_FOR_EACH,
+    ProducerTable,
+    batches_to_apply,
+)
 from pegel_broker.log.read.file_reader import FileReader
 from pegel_broker.log.read.read_queue import ReadQueue
 from pegel_broker.log.read.timestamp_lookup import find_newest, find_time
 from pegel_broker.log.results import AppendResult, Buffer, FindAborted, ReadResult, TimestampOffset
-from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import MAX_RELATIVE_OFFSET
 from pegel_broker.log.segments.rewriting import SegmentWriter
+from pegel_broker.log.segments.runs import header_at, part_of
 from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.state import Damage, LogState, Truncation
 from pegel_broker.log.validation import (
@@ -42,7 +50,7 @@ from pegel_broker.log.validation import (
     check_restored_batches,
     check_size,
 )
-from pegel_broker.log.write.beginning import begin_at, may_begin_at
+from pegel_broker.log.write.beginning import begin_at
 from pegel_broker.log.write.deleting import remove_directory
 from pegel_broker.log.write.gaps import note_gaps
 from pegel_broker.log.write.log_start import LogStart
@@ -384,7 +392,8 @@ class PartitionLog:
         if config.log_append_time:
             set_log_append_time(view, 0, now_ms)
             append_time = now_ms
-        count = self._append(view, now_ms)
+        run = _as_run(view)
+        self._append(run, view, now_ms)
         return AppendResult(
             base_offset,
             state.log_end_offset - 1,
@@ -392,7 +401,7 @@ class PartitionLog:
             state.log_start_offset,
             False,
             len(view),
-            count,
+            run.records,
         )
 
     def append_restored(self, records: Buffer, leader_epoch: int, now_ms: int) -> AppendResult:
@@ -408,10 +417,10 @@ class PartitionLog:
         found = check_restored_batches(records, state.log_end_offset)
         first_offset = state.log_end_offset
         view = _view_to_keep(records, writable=True)
-        for position, header in found:
-            batch = view[position : position + header.size]
-            set_leader_epoch(batch, 0, leader_epoch)
-            self._append(batch, now_ms)
+        for position, _ in found:
+            set_leader_epoch(view, position, leader_epoch)
+        if found:
+            self._append(_as_run(view), view, now_ms)
         return AppendResult(
             first_offset,
             state.log_end_offset - 1,
@@ -429,7 +438,7 @@ class PartitionLog:
         """
         self._writer.write_at_once()
 
-    def append_as_follower(self, records: Buffer, most: int | None = None) -> AppendResult:
+    def append_as_follower(self, records: Buffer, most: int = UNLIMITED) -> AppendResult:
         """Append batches fetched from the leader, keeping their offsets and epochs.
 
         Args:
@@ -447,35 +456,18 @@ class PartitionLog:
         """
         self._check_writable(len(records), own=True)
         state = self.state
-        # Nothing is appended before all batches are checked: no checksum covers a base offset, so
-        # only the next batch can show that one is too high.
-        batch, batches, size = BatchCursor(records), 0, 0
-        first_offset = next_offset = state.log_end_offset
-        gaps = False
-        while (most is None or batches < most) and batch.advance() and batch.is_whole:
-            try:
-                batch.check()
-            except CorruptBatchError as error:
-                raise LogError(error.code, str(error)) from error
-            if batch.base_offset > next_offset:
-                gaps = True
-            elif batch.base_offset < next_offset and (
-                batches or not may_begin_at(state, batch.base_offset, batch.next_offset)
-            ):
-                raise LogError(
-                    ErrorCode.OFFSET_OUT_OF_RANGE,
-                    f"a batch at offset {batch.base_offset} overlaps the log of "
-                    f"{self.topic}-{self.partition}, which ends at {next_offset}",
-                )
-            if not batches:
-                first_offset = batch.base_offset
-            batches, size, next_offset = batches + 1, batch.end, batch.next_offset
+        runs, gaps = check_copied_batches(records, state, most)
+        first_offset = runs[0].base_offset if runs else state.log_end_offset
         if gaps and not state.gaps:
             state.gaps = True
             note_gaps(state, self._directory)
         if first_offset < state.log_end_offset:
             begin_at(state, self._writer, self.checkpoints, first_offset)
-        count = self._append(_view_to_keep(batch.between(0, size)), self._directory.clock.wall_ms())
+        size, count = runs[-1].end if runs else 0, 0
+        view, now_ms = _view_to_keep(memoryview(records)[:size]), self._directory.clock.wall_ms()
+        for run in runs:
+            self._append(run, view, now_ms)
+            count += run.records
         if first_offset < state.log_start_offset:
             # The first epoch starts at the log start offset, as it does on the leader.
             state.epochs.truncate_from_start(state.log_start_offset)
@@ -489,60 +481,56 @@ class PartitionLog:
             raise state.refusal()
         self._directory.check_writable(size, own=own)
 
-    def _append(self, batches: memoryview, now_ms: int) -> int:
-        """Append checked batches that have their offsets and epochs. Return the number of records.
+    def _append(self, run: Run, data: memoryview, now_ms: int) -> None:
+        """Append a checked run in ``data``, whose batches have their offsets and epochs.
 
         Leaders and followers derive everything from these bytes, so that they agree.
         """
-        batch, records = BatchCursor(batches), 0
-        has_more = batch.advance()
-        while has_more:
-            if self._must_roll(batch, now_ms):
-                self._writer.roll(now_ms)
-            # All batches that fit into the active segment are cached and written as one run.
-            start, base_offset, count = batch.position, batch.base_offset, 0
-            while True:
-                self._add_to_state(batch, now_ms)
-                count, records = count + 1, records + batch.record_count
-                end, next_offset = batch.end, batch.next_offset
-                has_more = batch.advance()
-                if not has_more or self._must_roll(batch, now_ms):
-                    break
-            self._writer.append(batches[start:end], count, base_offset, next_offset)
-        return records
+        if self._may_have_to_roll(run, now_ms):
+            if run.batches > 1:
+                half = run.batches // 2
+                self._append(part_of(run, 0, half), data, now_ms)
+                self._append(part_of(run, half, run.batches - half), data, now_ms)
+                return
+            self._writer.roll(now_ms)
+        self._add_to_state(run, data, now_ms)
+        batches = data[run.start : run.end]
+        self._writer.append(batches, run.batches, run.base_offset, run.next_offset)
 
-    def _add_to_state(self, batch: BatchCursor, now_ms: int) -> None:
-        """Add a batch to the active segment's index, the leader epochs and the producer state."""
-        state, segment, timestamp = self.state, self._segments.all[-1], batch.newest_ms
+    def _add_to_state(self, run: Run, data: memoryview, now_ms: int) -> None:
+        """Add a run to the active segment's index, the leader epochs and the producer state."""
+        state, segment = self.state, self._segments.all[-1]
         if not segment.size:
-            segment.first_timestamp = timestamp
+            segment.first_timestamp = run.newest_so_far[0]
         index = segment.index
         assert index is not None
-        relative = batch.last_offset - segment.base_offset
-        index.add(relative, segment.size, batch.size, timestamp, state.config.index_interval_bytes)
+        index.add(run, segment.base_offset, segment.size, state.config.index_interval_bytes)
         segment.max_timestamp = index.max_timestamp
-        segment.size += batch.size
+        segment.size += run.end - run.start
         segment.changed_ms = now_ms
-        if batch.leader_epoch != state.epochs.latest:
-            self._assign_epoch(batch.leader_epoch, batch.base_offset)
-        if batch.producer_id >= 0:
-            if batch.is_control:
-                self._end_transaction(batch)
+        if run.leader_epoch != state.epochs.latest:
+            self._assign_epoch(run.leader_epoch, run.base_offset)
+        if not run.producers:
+            return
+        for position in batches_to_apply(run):
+            header = header_at(run, position)
+            if header.attributes & CONTROL:
+                self._end_transaction(header, data[position : position + header.size])
             else:
-                state.producers.update(batch.header(), batch.base_offset, now_ms)
-            if batch.is_transactional and state.config.flush_transactions:
+                state.producers.update(header, header.base_offset, now_ms)
+            if header.attributes & TRANSACTIONAL and state.config.flush_transactions:
                 self._writer.sync_soon()
 
-    def _end_transaction(self, batch: BatchCursor) -> None:
-        marker = read_marker(batch.view()) if batch.record_count else None
-        aborted = self.state.producers.end_transaction(batch.header(), marker, batch.base_offset)
+    def _end_transaction(self, header: BatchHeader, batch: memoryview) -> None:
+        marker = read_marker(batch) if header.record_count else None
+        aborted = self.state.producers.end_transaction(header, marker, header.base_offset)
         if aborted is not None:
             self.state.aborted += aborted.encode()
             # A receipt proves only the commits since the latest abort (``lost_ends/receipts.py``).
             self._writer.sync_soon()
 
-    def _must_roll(self, batch: BatchCursor, now_ms: int) -> bool:
-        """Whether this batch has to go into a new segment.
+    def _may_have_to_roll(self, run: Run, now_ms: int) -> bool:
+        """Whether a batch of this run may need a new segment. For one batch, the answer is exact.
 
         As in Kafka, a segment is rolled when it gets too large, when its first batch is too old, or
         when its index is full.
@@ -551,13 +539,15 @@ class PartitionLog:
         created together do not roll all their segments at once.
         """
         config, segment = self.state.config, self._segments.all[-1]
-        if not segment.size:
+        if not segment.size and run.batches == 1:
             return False
-        grown = segment.size + batch.size
+        grown = segment.size + run.end - run.start
         if grown > config.roll_bytes or grown > self._directory.space.segment_bytes_max:
             return True
-        first, timestamp = segment.first_timestamp, batch.newest_ms
-        age = timestamp - first if first >= 0 and timestamp >= 0 else now_ms - segment.created_ms
+        first = segment.first_timestamp if segment.size else run.newest_so_far[0]
+        age = run.newest_ms - first if first >= 0 else 0
+        if first < 0 or run.oldest_ms < 0:  # Without timestamps, the broker's clock gives the age.
+            age = max(age, now_ms - segment.created_ms)
         index = segment.index
         assert index is not None
         if segment.jitter_ms < 0:
@@ -566,8 +556,8 @@ class PartitionLog:
             )
         return (
             age > config.segment_ms - segment.jitter_ms
-            or batch.last_offset - segment.base_offset > MAX_RELATIVE_OFFSET
-            or index.is_full(config.segment_index_bytes)
+            or run.next_offset - 1 - segment.base_offset > MAX_RELATIVE_OFFSET
+            or index.lacks_room(run.batches, config.segment_index_bytes)
         )
 
     def roll(self, now_ms: int) -> None:
@@ -827,6 +817,13 @@ class PartitionLog:
     def set_ready(self) -> None:
         """Note that the log's directory exists now, and write the batches appended so far."""
         self._writer.set_ready()
+
+
+def _as_run(batches: memoryview) -> Run:
+    """Describe checked batches that have one leader epoch, and no gaps between their offsets."""
+    run = scan(batches, 0, 0, len(batches), UNLIMITED, UNLIMITED, DETAILS)
+    assert run is not None
+    return run
 
 
 def _view_to_keep(records: Buffer, *, writable: bool = False) -> memoryview:

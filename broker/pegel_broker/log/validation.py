@@ -2,7 +2,7 @@
 
 The client writes the header, and the broker relies on it for storing, finding and deleting records.
 So everything that the header says about the records is checked against them or computed from them,
-as in Kafka's LogValidator. Every record of every batch is read for that (``record_batch/walk.py``),
+as in Kafka's LogValidator. Every record of every batch is read for that (``record_batch/kernel``),
 so that no client can store a batch which stops the consumers.
 """
 
@@ -24,7 +24,7 @@ from pegel.protocol.record_batch.batch import (
 from pegel.protocol.record_batch.compression import Codec, CorruptBatchError, compress
 from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_section
 from pegel.protocol.record_batch.examine import check_records, examine
-from pegel.protocol.record_batch.fields import IS_COMPILED
+from pegel.protocol.record_batch.kernel import HAS_KERNEL
 from pegel.protocol.record_batch.retain import rewrite_deltas
 from pegel_broker.log.append_check import AppendCheck
 from pegel_broker.log.config import LogConfig
@@ -42,9 +42,9 @@ SMALL_BYTES = 16 << 10
 # The event loop can check a batch in about a millisecond if the batch is within the following
 # limits. The limits apply to the size of an uncompressed batch, to the size of a compressed batch
 # before and after decompression, and to the number of records.
-_QUICK_PLAIN_BYTES = 2 << 20 if IS_COMPILED else 256 << 10
+_QUICK_PLAIN_BYTES = 2 << 20 if HAS_KERNEL else 256 << 10
 _QUICK_COMPRESSED_BYTES, _QUICK_DECOMPRESSED_BYTES = 32 << 10, 256 << 10
-_QUICK_RECORDS = 32_768 if IS_COMPILED else 2_048
+_QUICK_RECORDS = 32_768 if HAS_KERNEL else 2_048
 # A producer sets two attributes: the codec, and whether the batch is transactional. The broker sets
 # all other attributes.
 CODEC_MASK, _CLIENT_ATTRIBUTES, _LOG_APPEND_TIME = 0x07, 0x17, 0x08

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable
 
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.pre_encoded import Chunks
+from pegel.protocol.record_batch.kernel import HAS_KERNEL
 from pegel.protocol.schema import Buffer, Stored
 from pegel_broker.log.read.file_slice import FileSlice, SliceLostError
 from pegel_broker.replication.send_memory import SendMemory
@@ -17,9 +18,9 @@ _log = logging.getLogger("pegel.broker")
 
 # Sent in one turn of the event loop. Then others get their turn, including followers.
 TURN_BYTES = 1 << 20
-# The most stored batches that are checked in one turn. A write with acks=all needs several turns,
-# so it would wait many times for the 5,000 single records in a megabyte.
-TURN_BATCHES = 400
+# The most stored batches that are checked in one turn, which takes well under a millisecond. A
+# write with acks=all needs several turns, and waits for each of them.
+TURN_BATCHES = 8_000 if HAS_KERNEL else 400
 # If other work makes turns long, more batches are checked in each, to reach this rate. No broker
 # appends that many, so a reader can always catch up.
 BATCHES_PER_SECOND_MIN = 100_000

@@ -10,7 +10,7 @@ import pegel
 from dev.campaigns.runner import Program, say
 from dev.campaigns.sinks import loops
 from dev.campaigns.sinks.table import PARTITIONS, tally
-from pegel.protocol.record_batch.fields import BUILD
+from pegel.protocol.build import BUILD
 from pegel.testing import ClusterError, LocalCluster
 
 

@@ -20,7 +20,7 @@ from dev.measure.figures.result import ROOT, IncompleteError, Result, Run, value
 from dev.measure.figures.tables import table
 from dev.support.command import INTERRUPTED
 from pegel.errors import PegelError
-from pegel.protocol.record_batch.fields import IS_COMPILED
+from pegel.protocol.build import IS_FULL_BUILD
 from pegel.testing import ClusterError
 from pegel_bench.bench import Watcher
 from pegel_bench.fleet import Interrupt
@@ -102,7 +102,7 @@ def _first_objection() -> str:
             "without --enable-optimizations: run `make clean`, and then `make figures "
             "PYTHON=/usr/bin/python3`, or name a Python from uv or conda"
         )
-    if not IS_COMPILED:
+    if not IS_FULL_BUILD:
         return "the published figures are those of compiled modules: install a C compiler"
     if _git("status", "--porcelain", "--", "*.py", "*.go"):
         return "the result names a commit, so commit your changes to the code first"

@@ -193,6 +193,19 @@ def _history(load: str, name: str, unit: str, title: str, phrase: str) -> Figure
     )
 
 
+_IDEMPOTENT = "single records from idempotent producers"
+
+
+def _replay(load: str, what: str) -> Figure:
+    title = f"replaying {what}: the broker's processor time"
+    return _history(load, "cpu_s_per_gb", "s/GB", title, "replaying single records")
+
+
+def _compaction(load: str, what: str) -> Figure:
+    title = f"compacting {what}: the broker's processor time for a record"
+    return _history(load, "cpu_us_per_record", "µs", title, "compacting single records")
+
+
 def _move(load: str, what: str) -> Figure:
     return _history(load, "s_per_gb", "s/GB", f"moving a replica of {what}", "moving replicas")
 
@@ -242,26 +255,17 @@ TABLES: dict[str, tuple[Figure, ...]] = {
         for percentile, words in (("p50", "median"), ("p99", "99th percentile"))
     ),
     "history": (
-        _history(
-            "replay",
-            "cpu_s_per_gb",
-            "s/GB",
-            "replaying single records: the broker's processor time",
-            "replaying single records",
-        ),
+        _replay("replay", "single records"),
+        _replay("idempotent-replay", _IDEMPOTENT),
         _live_write("live-replay", "a replay"),
         SINGLE_MOVE,
         _live_write("move", "a move"),
         _move("far-move", f"single records beside a client, with a {ROUND_TRIP_MS} ms round trip"),
         _move("idle-move", "single records without a client"),
+        _move("idempotent-idle-move", f"{_IDEMPOTENT} without a client"),
         LARGE_MOVE,
-        _history(
-            "compaction",
-            "cpu_us_per_record",
-            "µs",
-            "compacting single records: the broker's processor time for a record",
-            "compacting single records",
-        ),
+        _compaction("compaction", "single records"),
+        _compaction("idempotent-compaction", _IDEMPOTENT),
     ),
     "kafka-tools": (
         Figure(

@@ -7,7 +7,7 @@ import os
 import threading
 import time
 import uuid
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from itertools import product
@@ -21,6 +21,7 @@ from dev.measure.figures.stored_topics import (
     LEADER,
     TIMEOUT,
     StoredTopic,
+    from_idempotent_producers,
     keyed_batches,
 )
 from pegel.errors import PegelError
@@ -49,9 +50,10 @@ Figures = dict[str, float]
 
 @dataclass(frozen=True, slots=True)
 class _Site:
-    """One system's topics: two histories, and one for live writes, which has both replicas."""
+    """One system's topics: three histories, and one for live writes, which has both replicas."""
 
     single: StoredTopic
+    idempotent: StoredTopic
     large: StoredTopic
     live: StoredTopic
 
@@ -66,7 +68,12 @@ def history(bench: Bench, spec: LoadSpec) -> None:
             "move": lambda site: _move_beside_client(site.single, site.live, spec),
             "large-move": lambda site: _move_beside_client(site.large, site.live, spec),
             "idle-move": lambda site: _move_alone(site.single),
-            "compaction": lambda site: _compaction(site.single.target, spec),
+            "compaction": lambda site: _compaction(site.single.target, spec, iter),
+            "idempotent-replay": lambda site: _replay(site.idempotent, spec.seconds / 3),
+            "idempotent-idle-move": lambda site: _move_alone(site.idempotent),
+            "idempotent-compaction": lambda site: _compaction(
+                site.single.target, spec, from_idempotent_producers
+            ),
         }
         for name, load in loads.items():
             _rounds(bench, sites, name, load)
@@ -83,7 +90,11 @@ def _prepare(bench: Bench, target: Target, spec: LoadSpec) -> _Site:
     bench.watcher.say(f"{target.name}: writing the history")
     single = StoredTopic(target, "single", _PARTITIONS)
     single.create()
-    single.fill(keyed_batches(int(_SINGLE_RECORDS * spec.seconds), 1, spec.record_bytes))
+    batches = list(keyed_batches(int(_SINGLE_RECORDS * spec.seconds), 1, spec.record_bytes))
+    single.fill(batches)
+    idempotent = StoredTopic(target, "idempotent", _PARTITIONS)
+    idempotent.create()
+    idempotent.fill(from_idempotent_producers(batches))
     large = StoredTopic(target, "large", _PARTITIONS)
     large.create()
     records = records_in(BATCH_BYTES["16 KB"], spec.record_bytes)
@@ -91,7 +102,7 @@ def _prepare(bench: Bench, target: Target, spec: LoadSpec) -> _Site:
     live = _live_topic(target, "live")
     if bench.setup["first_warm_up"]:
         live.fill(keyed_batches(_WARMING_WRITES, 1, spec.record_bytes))
-    return _Site(single, large, live)
+    return _Site(single, idempotent, large, live)
 
 
 def _live_topic(target: Target, name: str) -> StoredTopic:
@@ -179,13 +190,15 @@ def _remove_replica(topic: StoredTopic) -> None:
     until(lambda: not topic.stored_bytes(FOLLOWER), "the copy is deleted", timeout=TIMEOUT)
 
 
-def _compaction(target: Target, spec: LoadSpec) -> Figures:
+def _compaction(
+    target: Target, spec: LoadSpec, as_written: Callable[[Iterable[bytes]], Iterator[bytes]]
+) -> Figures:
     """Every key is written twice, so compaction is complete when half of the bytes are left."""
     topic = StoredTopic(target, f"table-{uuid.uuid4().hex}", _COMPACTED_PARTITIONS)
     keys = int(_COMPACTED_KEYS * spec.seconds)
     old = list(keyed_batches(keys, 1, spec.record_bytes, _COMPACTED_AGE_MS))
     topic.create()
-    topic.fill([*old, *old, *keyed_batches(1, 1, spec.record_bytes)])
+    topic.fill(as_written([*old, *old, *keyed_batches(1, 1, spec.record_bytes)]))
     size, policy = topic.stored_bytes(LEADER), {"cleanup.policy": "compact"}
     cpu_seconds = _leader_cpu_meter(target)
     administer(target, lambda c: c.admin.alter_config("topic", topic.name, policy))

@@ -19,7 +19,7 @@ from pegel.protocol.messages.produce import (
     ProduceResponse,
     TopicProduceData,
 )
-from pegel.protocol.record_batch.batch import iter_batches
+from pegel.protocol.record_batch.batch import iter_batches, read_header, write_header
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.testing import LocalCluster
 from pegel_bench.aged.waiting import until
@@ -34,6 +34,7 @@ TIMEOUT = 120.0
 FETCH_BYTES = 1 << 20  # the default of most consumers, for each partition
 _REQUESTS_AT_ONCE = 50
 _DISTINCT_VALUES = 1_000
+_PRODUCER_IDS = range(1_000_000, 1_000_004)  # far above those that the brokers hand out
 
 
 def keyed_batches(count: int, records: int, record_bytes: int, age_ms: int = 0) -> Iterator[bytes]:
@@ -43,6 +44,18 @@ def keyed_batches(count: int, records: int, record_bytes: int, age_ms: int = 0) 
     for first in range(0, count * records, records):
         keys = [b"%08d" % number for number in range(first, first + records)]
         yield bytes(encode_batch(list(islice(values, records)), keys=keys, timestamps=timestamp))
+
+
+def from_idempotent_producers(batches: Iterable[bytes]) -> Iterator[bytes]:
+    """The same batches, as if four idempotent producers had written them in turn."""
+    sequences = dict.fromkeys(_PRODUCER_IDS, 0)
+    for producer_id, batch in zip(cycle(_PRODUCER_IDS), map(bytearray, batches), strict=False):
+        header = read_header(batch)._replace(
+            producer_id=producer_id, producer_epoch=0, base_sequence=sequences[producer_id]
+        )
+        write_header(batch, 0, header)
+        sequences[producer_id] += header.record_count
+        yield bytes(batch)
 
 
 @dataclass(frozen=True, slots=True)

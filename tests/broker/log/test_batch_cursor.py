@@ -8,13 +8,13 @@ import pytest
 
 from dev.support.logs import PATH, TOPIC_ID, Harness, batch, config, drain, read, settle
 from dev.support.tiers import quick_first
-from pegel.protocol.record_batch.batch import HEADER, HEADER_SIZE, iter_batches
+from pegel.protocol.record_batch.batch import HEADER_SIZE, iter_batches
 from pegel_broker.log import ReadResult
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.leader_epochs import LeaderEpochs
 from pegel_broker.log.read import file_reader
 from pegel_broker.log.segments.batch_check import BatchCheck
-from pegel_broker.log.segments.batch_cursor import BatchCursor, unpack_header
+from pegel_broker.log.segments.batch_cursor import BatchCursor
 
 SEEDS = quick_first(range(200), quick=10, ci=20)
 
@@ -26,14 +26,6 @@ def _batches(r: Random, *, gaps: bool) -> list[bytearray]:
         found.append(batch(count, size=size, base_offset=offset, leader_epoch=0))
         offset += count + (gaps and r.choice((0, 0, 4)))
     return found
-
-
-def test_compiled_code_decodes_any_header_as_struct_does() -> None:
-    r = Random(0)
-    for _ in range(1_000):
-        data = bytes(r.choices((0, 0x7F, 0x80, 0x8F, 0xFF, 0xFF, r.randrange(256)), k=70))
-        at = r.randint(0, len(data) - HEADER_SIZE)
-        assert unpack_header(data, at) == HEADER.unpack_from(data, at)
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -9,7 +9,8 @@ import pytest
 
 from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.batch import BatchHeader
+from pegel.protocol.record_batch.batch import HEADER, BatchHeader
+from pegel.protocol.record_batch.kernel import DETAILS, UNLIMITED, scan
 from pegel_broker.log import LogError, checkpoint_files
 from pegel_broker.log.leader_epochs import LeaderEpochs
 from pegel_broker.log.producers.producer_state import ProducerTable
@@ -120,7 +121,10 @@ def test_an_index_lookup_finds_the_same_as_a_linear_scan(seed: int) -> None:
         last = offset + rng.randint(0, 9)
         size = rng.randint(61, 900)
         timestamp += rng.randint(-20, 30)
-        index.add(last, position, size, timestamp, 500)
+        header = HEADER.pack(
+            offset, size - 12, 0, 2, 0, 0, last - offset, timestamp, timestamp, -1, -1, -1, 1
+        )
+        index.add(scan(header, 0, 0, size, UNLIMITED, 1, DETAILS), 0, position, 500)
         batches.append((offset, last, position, timestamp))
         offset, position = last + 1, position + size
     for _ in range(50):

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 import pegel
+from pegel.protocol.build import BUILD
 from pegel.runtime import version as module
 from pegel.runtime.version import NUMBER, current_version, version_of
 
@@ -79,7 +80,7 @@ def test_the_version_command_shows_it() -> None:
     said = subprocess.run(
         [sys.executable, "-m", "pegel", "--version"], capture_output=True, text=True, check=True
     )
-    assert said.stdout == f"pegel, version {current_version()} (interpreted)\n"
+    assert said.stdout == f"pegel, version {current_version()} ({BUILD})\n"
     assert current_version().startswith(NUMBER)
 
 

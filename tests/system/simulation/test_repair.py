@@ -310,10 +310,24 @@ def test_old_files_stay_if_the_sources_are_lost_during_the_copy() -> None:
         assert "set aside" in {problem.kind for problem in problems}
 
 
+class _Unchecked:
+    """Stands in for ``BatchCheck``, and passes every batch."""
+
+    def __init__(self, *_, **__):
+        self.next_offset = 0
+
+    def take(self, batch, _limit_offset):
+        self.next_offset = batch.next_offset
+        return batch.end
+
+    def feed(self, data):
+        return len(data)
+
+
 @pytest.mark.interpreted
 def test_a_follower_that_refuses_a_batch_has_its_leader_checked(site: Site) -> None:
     site.damage(site.a, checks=False)
-    with patch("pegel_broker.log.read.checked_read.BatchCheck"):
+    with patch("pegel_broker.log.read.checked_read.BatchCheck", _Unchecked):
         site.nodes[site.c].replace_log_disk()
         site.nodes[site.c].start_if_wanted()
         site.until_repaired()

@@ -69,11 +69,13 @@ class _Commands(OpenGroup):
 
 def _tell_version(context: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if wanted:
-        from pegel.protocol.record_batch.fields import BUILD
+        from pegel.protocol.build import ADVICE, BUILD
         from pegel.runtime.version import current_version
         from pegel_tools.cli.output import echo
 
         echo(f"pegel, version {current_version()} ({BUILD})")
+        if BUILD in ADVICE and sys.stdout.isatty():  # Scripts read the last word.
+            echo(click.wrap_text(ADVICE[BUILD]))
         context.exit()
 
 

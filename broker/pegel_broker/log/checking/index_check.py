@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from struct import Struct
 
-from pegel_broker.log.segments.batch_cursor import BatchCursor
+from pegel.protocol.record_batch.kernel import Run
 from pegel_broker.log.segments.index import (
     OFFSET_ENTRY,
     TIME_ENTRY,
     SegmentIndex,
     last_time_entry,
+    offset_entries_below,
 )
 
 # An offset index that lacks more than this many entries at its end makes lookups too slow.
@@ -33,27 +35,48 @@ class IndexCheck:
         self._times = times
         self._interval_bytes = interval_bytes
         self._offsets_at = self._times_at = 0  # the positions of the next entries
-        self._offset_entry = _entry(OFFSET_ENTRY, offsets, 0)
-        self._time_entry = _entry(TIME_ENTRY, times, 0)
-        self._covered = 0  # the size of the derived offset index at the latest stored entry
+        self._covered = 0  # the relative offset after the batch of the latest stored entry
         self._has_wrong_entry = False
 
-    def on_batch(self, batch: BatchCursor) -> None:
-        """Compare the entries up to this intact batch."""
-        derived, position, size = self.derived, batch.position, batch.size
-        relative = batch.last_offset - self._base_offset
-        derived.add(relative, position, size, batch.newest_ms, self._interval_bytes)
-        entry = self._offset_entry
-        if entry is not None and (entry[0] <= relative or entry[1] < position + size):
-            self._has_wrong_entry |= entry != (relative, position)
+    def on_run(self, run: Run) -> None:
+        """Compare the entries up to the end of these intact batches."""
+        earlier_ms = self.derived.max_timestamp
+        self.derived.add(run, self._base_offset, run.start, self._interval_bytes)
+        if not self._has_wrong_entry:
+            is_true = self._offsets_agree(run) and self._times_agree(run, earlier_ms)
+            self._has_wrong_entry = not is_true
+
+    def _offsets_agree(self, run: Run) -> bool:
+        """Whether each entry names the last offset and the position of a later batch."""
+        number = -1
+        while (entry := _entry(OFFSET_ENTRY, self._offsets, self._offsets_at)) is not None:
+            next_offset, position = self._base_offset + entry[0] + 1, entry[1]
+            if next_offset > run.next_offset and position >= run.end:
+                break
+            number = _batch_ending_at(run, next_offset, number + 1)
+            if number < 0 or run.starts[number] != position:
+                return False
             self._offsets_at += OFFSET_ENTRY.size
-            self._offset_entry = _entry(OFFSET_ENTRY, self._offsets, self._offsets_at)
-            self._covered = len(derived.offsets)
-        entry = self._time_entry
-        if entry is not None and entry[1] <= relative:
-            self._has_wrong_entry |= entry != (derived.max_timestamp, derived.max_timestamp_offset)
+            self._covered = entry[0] + 1
+        return True
+
+    def _times_agree(self, run: Run, earlier_ms: int) -> bool:
+        """Whether each entry names a later batch, and that batch has set a new largest timestamp.
+
+        ``earlier_ms`` is the largest timestamp before the run.
+        """
+        number = -1
+        while (entry := _entry(TIME_ENTRY, self._times, self._times_at)) is not None:
+            timestamp, next_offset = entry[0], self._base_offset + entry[1] + 1
+            if next_offset > run.next_offset:
+                break
+            number = _batch_ending_at(run, next_offset, number + 1)
+            if number < 0 or run.newest_so_far[number] != timestamp or timestamp <= earlier_ms:
+                return False
+            if number and run.newest_so_far[number - 1] == timestamp:
+                return False
             self._times_at += TIME_ENTRY.size
-            self._time_entry = _entry(TIME_ENTRY, self._times, self._times_at)
+        return True
 
     def is_wrong(self, max_timestamp: int, *, is_whole: bool) -> bool:
         """Judge the indexes after the last batch.
@@ -65,12 +88,19 @@ class IndexCheck:
         derived = self.derived
         if self._has_wrong_entry or max_timestamp < derived.max_timestamp:
             return True
+        missing_bytes = len(derived.offsets) - offset_entries_below(derived.offsets, self._covered)
         return is_whole and (
             (self._offsets_at, self._times_at) != (len(self._offsets), len(self._times))
             or max_timestamp != derived.max_timestamp
             or last_time_entry(self._times)[0] != derived.max_timestamp
-            or len(derived.offsets) - self._covered > MISSING_ENTRIES_MAX * OFFSET_ENTRY.size
+            or missing_bytes > MISSING_ENTRIES_MAX * OFFSET_ENTRY.size
         )
+
+
+def _batch_ending_at(run: Run, next_offset: int, first: int) -> int:
+    """Return the number of the batch before ``next_offset``, searching from ``first``, or -1."""
+    number = bisect_left(run.next_offsets, next_offset, first)
+    return number if number < run.batches and run.next_offsets[number] == next_offset else -1
 
 
 def _entry(layout: Struct, entries: bytes, at: int) -> tuple[int, int] | None:

@@ -89,7 +89,7 @@ class SegmentCheck:
             epochs,
             gaps=gaps,
             log_start_offset=state.log_start_offset,
-            on_batch=indexes.on_batch,
+            on_run=indexes.on_run,
         )
         await self._read_batches(batches, size, rest, step_batches)
         if indexes.is_wrong(max_timestamp, is_whole=is_whole):

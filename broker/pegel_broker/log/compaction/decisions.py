@@ -17,12 +17,16 @@ from it where the epoch started, which decides how they truncate.
 from __future__ import annotations
 
 import sys
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Collection, Mapping, Sequence
+from functools import partial
+from itertools import compress
 from types import MappingProxyType
 from typing import NamedTuple
 
+from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
+from pegel.protocol.record_batch.kernel import UNLIMITED, Keys, list_keys
 from pegel.protocol.record_batch.retain import Keep, keyed_records, retain_records
 from pegel_broker.log.compaction.key_table import KeyTable, survivors
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
@@ -34,6 +38,9 @@ TABLE_BYTES = 128 * 1024 * 1024
 # At most this many segments are merged at a time, because reads of all logs have to wait while the
 # old segments' files are removed.
 MERGED_MAX = 100
+# The kernel lists the keys of at most this many records at a time. A batch with more is decoded by
+# itself, like any batch that is not plain (see ``list_keys``).
+_LISTED_MAX = 1024
 _LATEST_MS = 2**63 - 1
 
 
@@ -137,28 +144,41 @@ class KeyMap:
         Raises:
             OSError: there is not enough memory.
         """
-        batch = BatchCursor(chunk)
-        while batch.advance():
+        batch, position, has_room = BatchCursor(chunk), 0, True
+        while batch.move_to(position):
+            position = batch.end
             if batch.next_offset <= self.start_offset:
                 continue  # An earlier pass has already handled this batch.
-            # Aborted records do not supersede others.
-            if not batch.is_control and self.transactions.counts(batch):
-                try:
-                    found = keyed_records(chunk, batch.position, batch.header())
-                except CorruptBatchError:
-                    # A batch with invalid records is kept whole; see `_compact_batch`.
-                    found = {}
-                if found and not self._put(found, batch):
-                    return False
+            # The first batch decides the size of the table, and near the end of the table's memory,
+            # each batch is tried by itself.
+            if self._last is not None and has_room:
+                plain = list_keys(chunk, batch.position, len(chunk), UNLIMITED, _LISTED_MAX)
+                if plain is not None:
+                    found = dict(zip(plain.keys, plain.offsets, strict=True))
+                    if has_room := self._put(found, batch.base_offset, plain.next_offset):
+                        position, self.end_offset = plain.ends[-1], plain.next_offset
+                        continue
+            found = self._keys_of(batch)
+            if found and not self._put(found, batch.base_offset, batch.next_offset):
+                return False
             self.end_offset = batch.next_offset
         return True
 
-    def _put(self, found: dict[bytes, int], batch: BatchCursor) -> bool:
+    def _keys_of(self, batch: BatchCursor) -> dict[bytes, int]:
+        """Return the keys whose older records this batch supersedes, with their offsets."""
+        if batch.is_control or not self.transactions.counts(batch):
+            return {}
+        try:
+            return keyed_records(batch.view(), 0, batch.header())
+        except CorruptBatchError:
+            return {}  # A batch with invalid records is kept whole; see ``_compact_batch``.
+
+    def _put(self, found: dict[bytes, int], base_offset: int, next_offset: int) -> bool:
         count, key_bytes = len(found), sum(map(len, found))
         if self._last is None:
             size = max(self._table_bytes, KeyTable.size_for(count, key_bytes))
-            self._last = KeyTable(size, max(self._records_max, count), batch.base_offset)
-        if not self._last.has_room(count, key_bytes, batch.last_offset):
+            self._last = KeyTable(size, max(self._records_max, count), base_offset)
+        if not self._last.has_room(count, key_bytes, next_offset - 1):
             return False
         self._last.put_all(found)
         return True
@@ -170,6 +190,12 @@ class KeyMap:
     def survivors(self, *, keep_tombstones: bool) -> Keep:
         """Return a filter that keeps each record unless a later record has the same key."""
         return survivors(self._last, keep_tombstones=keep_tombstones)
+
+    def are_latest(self, records: Keys) -> list[bool]:
+        """Say for each record whether no later record has the same key."""
+        if self._last is None:
+            return [True] * len(records.keys)
+        return self._last.are_latest(records.keys, records.offsets)
 
     def release(self) -> None:
         """Forget the keys, and free their memory."""
@@ -214,7 +240,7 @@ class Rules(NamedTuple):
 
 
 class Compacted(NamedTuple):
-    """The batches that remain of a chunk, and whether compaction has changed any of them."""
+    """What remains of a chunk, in pieces of whole batches, and whether anything has changed."""
 
     batches: list[Buffer]
     changed: bool
@@ -233,11 +259,25 @@ def compact(chunk: Buffer, keys: KeyMap, rules: Rules, *, ends_segment: bool) ->
     kept: list[Buffer] = []
     changed = False
     transactions = keys.transactions
-    batch = BatchCursor(chunk)
-    while batch.advance():
+    # A list of plain batches ends before each batch that may be needed without its records.
+    stop = len(chunk) - 1 if ends_segment else len(chunk)
+    limits = sorted([*rules.epoch_starts, *rules.producer_ends.values(), keys.end_offset])
+    batch, position = BatchCursor(chunk), 0
+    while batch.move_to(position):
+        if batch.last_offset >= keys.end_offset:
+            kept.append(batch.between(position, len(chunk)))
+            break
+        limit = limits[bisect_left(limits, batch.base_offset)]
+        plain = list_keys(chunk, position, stop, limit, _LISTED_MAX)
+        if plain is not None:
+            latest = keys.are_latest(plain)
+            kept += _remains(memoryview(chunk), position, plain, latest)
+            changed |= not all(latest)
+            position = plain.ends[-1]
+            continue
         stays = (ends_segment and batch.end == len(chunk)) or _is_needed(batch, rules)
         left: Buffer | None
-        if batch.last_offset >= keys.end_offset or (batch.is_control and batch.producer_id < 0):
+        if batch.is_control and batch.producer_id < 0:
             left = batch.view()
         elif batch.is_control:
             left = _compact_marker(batch, keys, rules, stays=stays)
@@ -249,7 +289,31 @@ def compact(chunk: Buffer, keys: KeyMap, rules: Rules, *, ends_segment: bool) ->
         if left is not None:
             kept.append(left)
         changed |= not isinstance(left, memoryview)
+        position = batch.end
     return Compacted(kept, changed)
+
+
+def _remains(chunk: memoryview, start: int, plain: Keys, latest: list[bool]) -> list[Buffer]:
+    """Return the plain batches from ``start`` on, with only the records that are ``latest``."""
+    pieces: list[Buffer] = []
+    unchanged_from, first = start, 0
+    for end, count in zip(plain.ends, plain.counts, strict=True):
+        of_batch = latest[first:count]
+        if False in of_batch:
+            if unchanged_from < start:
+                pieces.append(chunk[unchanged_from:start])
+            unchanged_from = end
+            if True in of_batch:
+                offsets = set(compress(plain.offsets[first:count], of_batch))
+                left = retain_records(
+                    chunk, start, read_header(chunk, start), partial(_keep_offsets, offsets)
+                )
+                assert left is not None
+                pieces.append(left)
+        start, first = end, count
+    if unchanged_from < start:
+        pieces.append(chunk[unchanged_from:start])
+    return pieces
 
 
 def _is_needed(batch: BatchCursor, rules: Rules) -> bool:
@@ -302,6 +366,10 @@ def _compact_batch(
 
 def _keep_none(_offset: int, _key: bytes | None, _is_tombstone: bool) -> bool:
     return False
+
+
+def _keep_offsets(offsets: set[int], offset: int, _key: bytes | None, _is_tombstone: bool) -> bool:
+    return offset in offsets
 
 
 def _keep_all(_offset: int, _key: bytes | None, _is_tombstone: bool) -> bool:

@@ -122,6 +122,10 @@ class KeyTable:
         delta: int = _unpack_offset(self._memory, at - _OFFSET_BYTES)[0]
         return self._base_offset + delta
 
+    def are_latest(self, keys: list[bytes], offsets: list[int]) -> list[bool]:
+        """Say for each key whether the table has no later offset than the one given."""
+        return [offset >= self.get(key) for key, offset in zip(keys, offsets, strict=True)]
+
     def _slot_of(self, name: bytes) -> tuple[int, int, int]:
         """Find the slot for ``name``, which consists of a key's length followed by the key.
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 from contextlib import closing
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
+from pegel.protocol.record_batch.kernel import Run
 from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.segments import recovery
-from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import (
     OFFSET_ENTRY,
     OFFSET_ENTRY_SIZE,
@@ -73,16 +73,16 @@ def _scan_end(
     """Scan the batches from ``position`` on; return where they end, and their largest timestamp."""
     newest_ms = -1
 
-    def on_batch(batch: BatchCursor) -> None:
+    def on_run(run: Run) -> None:
         nonlocal newest_ms
-        newest_ms = max(newest_ms, batch.newest_ms)
+        newest_ms = max(newest_ms, run.newest_ms)
 
     end = recovery.scan_batches(
         file.read,
         segment.size,
         position,
         segment.base_offset,
-        on_batch,
+        on_run,
         gaps=True,
         checksums=checksums,
     )

@@ -18,13 +18,13 @@ from collections.abc import Sequence
 from operator import attrgetter
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
+from pegel.protocol.record_batch.kernel import Run
 from pegel.runtime import Disk
 from pegel_broker.log.checkpoint_files import FEW_EPOCHS
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
-from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index_lookup import (
     indexed_position,
 )
@@ -94,9 +94,9 @@ def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgres
         if not segment.size:
             continue
 
-        def on_batch(batch: BatchCursor, segment: Segment = segment) -> None:
-            check_epoch_order(segment, batch, epochs.latest)
-            epochs.assign(batch.leader_epoch, batch.base_offset)
+        def on_run(run: Run, segment: Segment = segment) -> None:
+            check_epoch_order(segment, run, epochs.latest)
+            epochs.assign(run.leader_epoch, run.base_offset)
 
         file = disk.open(segment.path())
         try:
@@ -105,7 +105,7 @@ def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgres
                 segment.size,
                 0,
                 segment.base_offset,
-                on_batch,
+                on_run,
                 gaps=True,
                 checksums=False,
             )
@@ -116,16 +116,16 @@ def epochs_of_log(disk: Disk, segments: Sequence[Segment], progress: LoadProgres
     return epochs
 
 
-def check_epoch_order(segment: Segment, batch: BatchCursor, newest: int) -> None:
-    """Raise CorruptLogError if the batch's leader epoch is lower than ``newest``.
+def check_epoch_order(segment: Segment, run: Run, newest: int) -> None:
+    """Raise CorruptLogError if the run's leader epoch is lower than ``newest``.
 
     This check is needed because no checksum covers a batch's epoch.
     """
-    if batch.leader_epoch < newest:
+    if run.leader_epoch < newest:
         raise CorruptLogError(
             segment.path(),
-            batch.position,
-            f"a batch of leader epoch {batch.leader_epoch} follows one of {newest}",
+            run.start,
+            f"a batch of leader epoch {run.leader_epoch} follows one of {newest}",
         )
 
 

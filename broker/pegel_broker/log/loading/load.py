@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
+from pegel.protocol.record_batch.kernel import Run
 from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
     COMPACTED_FILE,
@@ -39,7 +40,6 @@ from pegel_broker.log.producers.producer_state import ProducerTable
 from pegel_broker.log.producers.replay import ProducerReplay
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
-from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import SegmentIndex
 from pegel_broker.log.segments.indexing import index_rest, resume, saved_index
 from pegel_broker.log.segments.segment import (
@@ -464,20 +464,20 @@ class _Loader:
             not options.clean and following.base_offset > options.recovery_point
         )
 
-        def on_batch(batch: BatchCursor) -> None:
+        def on_run(run: Run) -> None:
             nonlocal newest
-            if batch.leader_epoch != newest:
-                check_epoch_order(segment, batch, newest)
-                newest = batch.leader_epoch
+            if run.leader_epoch != newest:
+                check_epoch_order(segment, run, newest)
+                newest = run.leader_epoch
                 if is_tail or newest > epochs.latest:
-                    epochs.assign(newest, batch.base_offset)
-            replay.take(segment, read, batch)
+                    epochs.assign(newest, run.base_offset)
+            replay.take(segment, read, run)
 
         end = index_rest(
             segment,
             read,
             resumed,
-            on_batch,
+            on_run,
             interval_bytes=options.index_interval_bytes,
             gaps=options.gaps,
             checksums=not options.clean,

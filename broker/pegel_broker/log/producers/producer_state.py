@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Sequence
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import TRANSACTIONAL, BatchHeader
 from pegel.protocol.record_batch.control import EndMarker
+from pegel.protocol.record_batch.kernel import Run
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.producers.aborted_transactions import AbortedTransaction
 from pegel_broker.log.producers.last_stable_offset import OpenTransactions
@@ -347,6 +348,22 @@ class ProducerTable:
         for producer_id, verification in list(self._verification.items()):
             if verification.asked_ms <= until_ms:
                 del self._verification[producer_id]
+
+
+def batches_to_apply(run: Run) -> list[int]:
+    """Return the positions of the batches that the producer state needs from a run, in order.
+
+    The first batch of a series may change the epoch or begin a transaction, and the last ones are
+    remembered for retries. The batches in between would leave no trace.
+    """
+    positions: list[int] = []
+    for of_producer in run.producers.values():
+        for series in of_producer:
+            if len(series) > KEPT_BATCHES:
+                positions.append(series[0])
+            positions += series[-KEPT_BATCHES:]
+    positions.sort()
+    return positions
 
 
 def _produced(header: BatchHeader, first_offset: int) -> ProducedBatch:

@@ -2,23 +2,25 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from functools import partial
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.control import read_marker
+from pegel.protocol.record_batch.kernel import Run
 from pegel.runtime.disk import Disk
 from pegel_broker.log.errors import CorruptLogError
-from pegel_broker.log.producers.producer_state import ProducerTable
+from pegel_broker.log.producers.producer_state import ProducerTable, batches_to_apply
 from pegel_broker.log.producers.snapshot import EMPTY_SNAPSHOT, Snapshot, SnapshotError
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments import recovery
-from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index_lookup import (
     indexed_byte,
     indexed_position,
 )
+from pegel_broker.log.segments.runs import header_at, part_of
 from pegel_broker.log.segments.segment import (
     Segment,
     open_segment,
@@ -38,7 +40,7 @@ REFILL_BYTES = 512 << 10
 PACK_AFTER = 20_000
 PRODUCERS_PER_BATCH = 50
 
-OnBatch = Callable[[Segment, recovery.Reader, BatchCursor], None]
+OnRun = Callable[[Segment, recovery.Reader, Run], None]
 
 
 class ProducerReplay:
@@ -47,7 +49,7 @@ class ProducerReplay:
     The replay starts from the newest valid snapshot whose offset does not exceed ``at_most``. All
     methods block.
 
-    Recovery calls ``take`` with each batch that it reads anyway, so that no batch is read twice.
+    Recovery calls ``take`` with each run that it reads anyway, so that no batch is read twice.
     ``catch_up`` reads the batches that recovery skips.
 
     Attributes:
@@ -100,25 +102,30 @@ class ProducerReplay:
             self.unusable.append(self.snapshots.pop())
         return EMPTY_SNAPSHOT
 
-    def take(self, segment: Segment, read: recovery.Reader, batch: BatchCursor) -> None:
-        """Apply the batch to the producer state.
+    def take(self, segment: Segment, read: recovery.Reader, run: Run) -> None:
+        """Apply the run's batches to the producer state.
 
-        All earlier batches must have been applied. A batch that was already applied is ignored.
+        All earlier batches must have been applied. Batches that were already applied are ignored.
 
         Raises:
-            CorruptLogError: the batch is an unreadable marker, which must not be skipped.
+            CorruptLogError: a batch is an unreadable marker, which must not be skipped.
         """
-        offset, at = batch.base_offset, batch.position
-        if offset < self._next_offset:
+        if run.next_offset <= self._next_offset:
             return
-        self._next_offset = batch.next_offset
-        self.cost += batch.size + recovery.BATCH_COST
-        if batch.producer_id < 0:
-            return
-        table, header = self._table, batch.header()
-        if batch.is_control:
+        if applied := bisect_right(run.next_offsets, self._next_offset):
+            run = part_of(run, applied, run.batches - applied)
+        for position in batches_to_apply(run):
+            header = header_at(run, position)
+            if header.base_offset >= self._next_offset:
+                self._apply(segment, read, position, header)
+        self._next_offset = run.next_offset
+        self.cost += run.end - run.start + run.batches * recovery.BATCH_COST
+
+    def _apply(self, segment: Segment, read: recovery.Reader, at: int, header: BatchHeader) -> None:
+        table, offset = self._table, header.base_offset
+        if header.is_control:
             try:
-                marker = read_marker(read(at, batch.size)) if batch.record_count else None
+                marker = read_marker(read(at, header.size)) if header.record_count else None
             except CorruptBatchError as error:
                 raise CorruptLogError(segment.path(), at, str(error)) from None
             aborted = table.end_transaction(header, marker, offset)
@@ -193,17 +200,19 @@ class ProducerReplay:
             position = indexed_byte(self._disk, segment, position)
         headers: dict[int, list[BatchHeader]] = {}
 
-        def collect(_: Segment, _read: recovery.Reader, batch: BatchCursor) -> None:
-            headers.setdefault(batch.producer_id, []).append(batch.header())
+        def collect(_: Segment, _read: recovery.Reader, run: Run) -> None:
+            for position in run.starts:
+                header = header_at(run, position)
+                headers.setdefault(header.producer_id, []).append(header)
 
         self._scan(segment, max(position, 0), self.start, collect)
         for producer_id, of_one in headers.items():
             self._table.refill(producer_id, of_one)
 
     def _scan(
-        self, segment: Segment, position: int, end_offset: int, take: OnBatch
+        self, segment: Segment, position: int, end_offset: int, take: OnRun
     ) -> recovery.ScanEnd:
-        """Call ``take`` for each batch from byte ``position`` up to ``end_offset``."""
+        """Call ``take`` for the batches from byte ``position`` up to ``end_offset``."""
         if segment.size - position < HEADER_SIZE:
             return recovery.ScanEnd(position, segment.base_offset, None)
         file = open_segment(self._disk, segment)

@@ -11,6 +11,7 @@ from pegel.protocol.record_batch.batch import (
     MAGIC,
     NO_TIMESTAMP,
 )
+from pegel.protocol.record_batch.kernel import CHECKSUMS, DETAILS, GAPS, UNLIMITED, Run
 from pegel.runtime.disk import Buffer
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs
@@ -23,7 +24,7 @@ class BatchCheck:
     The checksum covers neither a batch's base offset nor its leader epoch. So the batches must lie
     in order within ``offsets``, with none missing unless the log has ``gaps``, and must agree with
     ``epochs``. Deleted batches, below ``log_start_offset``, only have to lead to the next batch.
-    ``on_batch`` gets a cursor at each batch, without timestamps if the batch is damaged.
+    ``on_run`` gets all batches, in runs with details. A damaged one has no timestamps there.
 
     Attributes:
         position: where the bytes for the next call of ``feed`` begin.
@@ -40,7 +41,7 @@ class BatchCheck:
         *,
         gaps: bool,
         log_start_offset: int,
-        on_batch: Callable[[BatchCursor], None] | None = None,
+        on_run: Callable[[Run], None] | None = None,
     ) -> None:
         self.position: int = positions.start
         self.next_offset: int = offsets.start
@@ -51,7 +52,8 @@ class BatchCheck:
         self._epochs = epochs
         self._gaps = gaps
         self._log_start_offset = log_start_offset
-        self._on_batch = on_batch
+        self._on_run = on_run
+        self._options = CHECKSUMS | (GAPS if gaps else 0) | (DETAILS if on_run else 0)
         self._batch = BatchCursor(b"", self.position)
         self._start = self.position  # where the first unchecked batch begins
         # A piece may end within a header or within a batch. Then these have the first bytes of
@@ -74,24 +76,34 @@ class BatchCheck:
             self._continue_batch(view)
         batch.load(view, begin)
         while begin <= self._start < end and self.batches < enough:
-            if not batch.advance():
+            if not batch.move_to(self._start):
                 self._partial_header = bytes(view[self._start - begin :])
                 break
-            self._check_header(batch)
             if not batch.is_whole:
+                self._check_header(batch)
                 self._partial_crc = batch.checksum()
                 break
-            self._finish_batch(batch, batch.checksum())
+            self.take(batch, self._end_offset, enough - self.batches)
         batch.load(b"", end)  # The check must not keep the caller's buffer in memory.
         self.position = end if self.batches < enough else self._start
         if self._start < self.position and self.position >= self._end:
             raise self.damage("the batch is incomplete")
         return self.position - begin
 
-    def take(self, batch: BatchCursor) -> None:
-        """Check the next batch, which is whole. This is ``feed`` for a caller with a cursor."""
+    def take(self, batch: BatchCursor, limit_offset: int, most: int = UNLIMITED) -> int:
+        """Check the next batch, which is whole, and the run that it begins, up to ``limit_offset``.
+
+        Returns the position after the checked batches. This is ``feed`` for a caller with a cursor.
+        """
         self._check_header(batch)
-        self._finish_batch(batch, batch.checksum())
+        # A batch beyond the end of this epoch needs another look at its header.
+        end_offset = min(limit_offset, self._end_offset, self._epoch_end)
+        run = batch.scan(self._end, self._options, end_offset, most)
+        if run is None:
+            self._finish_batch(batch, batch.checksum())
+        else:
+            self._finish_run(run)
+        return self._start
 
     def damage(self, problem: str, last_offset: int | None = None) -> CorruptLogError:
         """Return the error for the current batch. By default, all later offsets are in doubt."""
@@ -106,7 +118,7 @@ class BatchCheck:
             used = HEADER_SIZE - len(self._partial_header)
             self._partial_header += bytes(view[:used])
             batch.load(self._partial_header, self._start)
-            if not batch.advance():
+            if not batch.move_to(self._start):
                 return
             self._check_header(batch)
             crc = batch.checksum()
@@ -137,7 +149,10 @@ class BatchCheck:
             if batch.last_offset >= self._log_start_offset:
                 raise self.damage("the checksum is wrong", batch.last_offset)
             batch.base_timestamp = batch.max_timestamp = NO_TIMESTAMP
-        if self._on_batch is not None:
-            self._on_batch(batch)
-        self._start, self.next_offset = batch.end, batch.next_offset
-        self.batches += 1
+        self._finish_run(batch.as_run())
+
+    def _finish_run(self, run: Run) -> None:
+        if self._on_run is not None:
+            self._on_run(run)
+        self._start, self.next_offset = run.end, run.next_offset
+        self.batches += run.batches

@@ -11,10 +11,11 @@ from __future__ import annotations
 import copy
 import operator
 import struct
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections.abc import Callable
 
 from pegel.protocol.mypyc_support import mypyc_attr
+from pegel.protocol.record_batch.kernel import Run
 from pegel_broker.log.columns import column, ordered_prefix
 
 Buffer = bytes | bytearray | memoryview
@@ -201,18 +202,29 @@ class SegmentIndex:
         other.offsets, other.times = self.offsets.copy(), self.times.copy()
         return other
 
-    def add(
-        self, relative_last_offset: int, position: int, size: int, timestamp: int, interval: int
-    ) -> None:
-        """Add a batch at ``position``. As in Kafka, there is one entry every ``interval`` bytes."""
-        if timestamp > self.max_timestamp:
-            self.max_timestamp = timestamp
-            self.max_timestamp_offset = relative_last_offset
-        if self.bytes_since_entry > interval:
-            self.offsets += OFFSET_ENTRY.pack(relative_last_offset, position)
+    def add(self, run: Run, base_offset: int, position: int, interval: int) -> None:
+        """Add a run with details, which is at ``position`` in the segment from ``base_offset``.
+
+        As in Kafka, a batch gets an entry if it begins more than ``interval`` bytes after the
+        batch of the previous entry.
+        """
+        indexed = run.start - self.bytes_since_entry
+        while run.last - indexed > interval:
+            number = bisect_right(run.starts, indexed + interval)
+            indexed = run.starts[number]
+            relative = run.next_offsets[number] - 1 - base_offset
+            self.offsets += OFFSET_ENTRY.pack(relative, position + indexed - run.start)
+            self._raise_max_timestamp(run, run.newest_so_far[number], base_offset)
             self.add_time_entry()
-            self.bytes_since_entry = 0
-        self.bytes_since_entry += size
+        self._raise_max_timestamp(run, run.newest_ms, base_offset)
+        self.bytes_since_entry = run.end - indexed
+
+    def _raise_max_timestamp(self, run: Run, timestamp: int, base_offset: int) -> None:
+        """Note that the run has reached ``timestamp``, unless the segment has a later one."""
+        if timestamp > self.max_timestamp:
+            first = bisect_left(run.newest_so_far, timestamp)
+            self.max_timestamp = timestamp
+            self.max_timestamp_offset = run.next_offsets[first] - 1 - base_offset
 
     def add_time_entry(self) -> None:
         """Add a time index entry for the largest timestamp so far, unless that entry exists.
@@ -264,8 +276,8 @@ class SegmentIndex:
     def is_saved(self) -> bool:
         return self.saved_offsets == len(self.offsets) and self.saved_times == len(self.times)
 
-    def is_full(self, max_index_bytes: int) -> bool:
-        return (
-            self.unloaded_offsets + len(self.offsets) + OFFSET_ENTRY_SIZE > max_index_bytes
-            or self.unloaded_times + len(self.times) + TIME_ENTRY_SIZE > max_index_bytes
-        )
+    def lacks_room(self, entries: int, max_index_bytes: int) -> bool:
+        """Whether one of the indexes would be too large with so many more entries."""
+        offsets = self.unloaded_offsets + len(self.offsets) + entries * OFFSET_ENTRY_SIZE
+        times = self.unloaded_times + len(self.times) + entries * TIME_ENTRY_SIZE
+        return offsets > max_index_bytes or times > max_index_bytes

@@ -9,11 +9,11 @@ import logging
 from collections.abc import Callable
 from typing import NamedTuple
 
+from pegel.protocol.record_batch.kernel import Run
 from pegel.runtime.disk import Disk
 from pegel.runtime.log_events import Event
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.segments import recovery
-from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import (
     OFFSET_ENTRY,
     OFFSET_ENTRY_SIZE,
@@ -85,23 +85,22 @@ def index_rest(
     segment: Segment,
     read: recovery.Reader,
     resumed: Resumed,
-    on_batch: Callable[[BatchCursor], None],
+    on_run: Callable[[Run], None],
     *,
     interval_bytes: int,
     gaps: bool,
     checksums: bool,
 ) -> recovery.ScanEnd:
-    """Scan the segment, add each valid batch to the index, and pass the batch to ``on_batch``.
+    """Scan the segment, add its valid batches to the index, and pass them to ``on_run``.
 
     ``resumed`` says where the scan begins.
     """
     index, base = segment.index, segment.base_offset
     assert index is not None
 
-    def add(batch: BatchCursor) -> None:
-        on_batch(batch)
-        relative = batch.last_offset - base
-        index.add(relative, batch.position, batch.size, batch.newest_ms, interval_bytes)
+    def add(run: Run) -> None:
+        on_run(run)
+        index.add(run, base, run.start, interval_bytes)
 
     end = recovery.scan_batches(read, segment.size, *resumed, add, gaps=gaps, checksums=checksums)
     segment.max_timestamp = index.max_timestamp

@@ -23,8 +23,8 @@ Reader = Callable[[int, int], Buffer]
 Indexed = Callable[[int, int], list[tuple[int, int]]]
 
 _TIME_CHUNK_BYTES = 64 << 10
-# Without an index, ``find_batches`` stops after this many headers, which take the interpreter about
-# 25 ms. Even the smallest batches fill the 1 MiB that clients fetch from a partition by default.
+# Without an index, ``find_batches`` stops after this many headers, which take about 25 ms without
+# the kernel. Even the smallest batches fill the 1 MiB that clients fetch by default.
 HEADERS_MAX = 16_384
 
 
@@ -94,9 +94,8 @@ def read_batches(
         batch.load(read(start, stop - start), start)
     check = new_check(range(start, stop), first_offset)
     while True:
-        check.take(batch)
-        end, next_offset = batch.end, batch.next_offset
-        if not batch.advance():
+        end, next_offset = check.take(batch, limit_offset), check.next_offset
+        if not batch.move_to(end):
             break
         _check_place(batch, next_offset)
         if not batch.is_whole or batch.end > stop or batch.next_offset > limit_offset:
@@ -137,13 +136,13 @@ def find_batches(
         ):
             end, next_offset = batch.end, batch.next_offset
             break
-    for _ in range(1, HEADERS_MAX):
-        if end >= wanted.end:
-            break
+    headers_left = HEADERS_MAX - 1
+    while headers_left > 0 and end < wanted.end:
         size = window if batch.size < window // 4 else HEADER_SIZE
         _read_header(batch, read, end, min(size, wanted.end - end), next_offset)
         if batch.end > stop or batch.next_offset > limit_offset:
             break
+        headers_left -= 1 + batch.skip(stop, limit_offset, headers_left)
         end, next_offset = batch.end, batch.next_offset
     records: list[Buffer] = [batch.between(start, end)] if batch.has(start, end) else []
     return FileRead(ReadResult(records, end - start, first_offset, next_offset), end)
@@ -157,6 +156,7 @@ def _find_first(batch: BatchCursor, read: Reader, wanted: Wanted, window: int) -
             return FileRead(ReadResult([], 0, offset, offset), end)
         size = min(max(window, HEADER_SIZE), end - batch.end)
         _read_header(batch, read, batch.end, size, batch.next_offset)
+        batch.skip(end, offset)
     if batch.next_offset > wanted.end_offset:
         raise MisreadError(batch.position, f"offset {batch.last_offset} of {wanted.end_offset}")
     is_too_large = batch.size > wanted.max_bytes and not wanted.min_one

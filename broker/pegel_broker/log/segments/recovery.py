@@ -14,6 +14,7 @@ from pegel.protocol.record_batch.batch import (
     check_batch,
 )
 from pegel.protocol.record_batch.compression import CorruptBatchError
+from pegel.protocol.record_batch.kernel import CHECKSUMS, DETAILS, GAPS, UNLIMITED, Run
 from pegel_broker.log.segments.batch_cursor import BatchCursor
 from pegel_broker.log.segments.index import MAX_RELATIVE_OFFSET
 
@@ -54,44 +55,53 @@ def scan_batches(
     size: int,
     position: int,
     next_offset: int,
-    on_batch: Callable[[BatchCursor], None],
+    on_run: Callable[[Run], None],
     *,
     gaps: bool = False,
     checksums: bool = True,
-    end_offset: int = 2**63,
+    end_offset: int = UNLIMITED,
 ) -> ScanEnd:
     """Read the batches of a segment of ``size`` bytes, starting at ``position``.
+
+    ``on_run`` gets the valid batches in runs with details.
 
     ``next_offset`` is the expected base offset of the first batch. If ``gaps`` is true, a batch may
     start later than expected, as after compaction. If ``checksums`` is false, only the headers are
     checked. The scan ends before the first batch that begins at ``end_offset`` or later.
     """
     chunk_size = SCAN_CHUNK_BYTES if checksums else HEADER_SCAN_CHUNK_BYTES
+    options = DETAILS | (GAPS if gaps else 0) | (CHECKSUMS if checksums else 0)
     batch = BatchCursor(b"", position)
     while position < size:
-        if not batch.advance():
+        if not batch.move_to(position):
             batch.load(read(position, chunk_size), position)
-            if not batch.advance():
+            if not batch.move_to(position):
                 few = f"{size - position} bytes are too few for a header"
                 return ScanEnd(position, next_offset, few, cut_short=True)
         if batch.base_offset >= end_offset:
             break
-        problem = _header_problem(batch, next_offset, gaps)
-        cut_short = problem is None and batch.end > size
-        if cut_short:
+        if (problem := _header_problem(batch, next_offset, gaps)) is not None:
+            return ScanEnd(position, next_offset, problem)
+        if batch.end > size:
             problem = f"a batch of {batch.size} bytes, of which only {size - position} are here"
-        if problem is None and checksums:
-            if not batch.is_whole:
-                batch.load(read(position, max(batch.size, SCAN_CHUNK_BYTES)), position)
-            try:
-                batch.check()
-            except CorruptBatchError as error:
-                problem = str(error)
-        if problem is not None:
-            return ScanEnd(position, next_offset, problem, cut_short)
-        on_batch(batch)
-        position, next_offset = batch.end, batch.next_offset
+            return ScanEnd(position, next_offset, problem, cut_short=True)
+        if checksums and not batch.is_whole:
+            batch.load(read(position, max(batch.size, SCAN_CHUNK_BYTES)), position)
+        run = batch.scan(size, options, max(end_offset, batch.next_offset))
+        if run is None:
+            return ScanEnd(position, next_offset, _content_problem(batch))
+        on_run(run)
+        position, next_offset = run.end, run.next_offset
     return ScanEnd(position, next_offset, None)
+
+
+def _content_problem(batch: BatchCursor) -> str:
+    """Say why the kernel has refused a batch whose header is in order."""
+    try:
+        batch.check()
+    except CorruptBatchError as error:
+        return str(error)
+    return f"base offset is {batch.base_offset}"
 
 
 def _header_problem(batch: BatchCursor, next_offset: int, gaps: bool) -> str | None:
@@ -99,7 +109,7 @@ def _header_problem(batch: BatchCursor, next_offset: int, gaps: bool) -> str | N
         return f"a batch cannot be {batch.size - LENGTH_OVERHEAD} bytes long"
     if batch.magic != MAGIC:
         return f"magic is {batch.magic}, not {MAGIC}"
-    if batch.next_offset <= batch.base_offset:
+    if not batch.base_offset < batch.next_offset <= UNLIMITED:
         return f"last offset delta is {batch.last_offset - batch.base_offset}"
     if batch.base_offset != next_offset and (batch.base_offset < next_offset or not gaps):
         return f"base offset is {batch.base_offset}, not {next_offset}"

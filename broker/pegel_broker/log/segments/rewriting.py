@@ -13,6 +13,7 @@ from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
 )
 from pegel.protocol.record_batch.compression import Buffer
+from pegel.protocol.record_batch.kernel import CHECKSUMS, DETAILS, GAPS
 from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
     LOG_SUFFIX,
@@ -110,7 +111,7 @@ class SegmentReader:
         """
         batch, size = BatchCursor(chunk), 0
         self.producer_ids = set()
-        while batch.advance() and batch.is_whole and batch.size >= HEADER_SIZE:
+        while batch.move_to(size) and batch.is_whole and batch.size >= HEADER_SIZE:
             if batch.base_offset < self._next_offset or batch.next_offset > self._next_base:
                 raise CorruptLogError(
                     self.path,
@@ -118,14 +119,16 @@ class SegmentReader:
                     f"offsets {batch.base_offset} to {batch.last_offset} are not within "
                     f"{self._next_offset} to {self._next_base - 1}",
                 )
-            if batch.checksum() != batch.crc:
+            run = batch.scan(len(chunk), CHECKSUMS | DETAILS | GAPS, self._next_base)
+            if run is None and batch.checksum() != batch.crc:
                 raise CorruptLogError(
                     self.path,
                     self._position + batch.position,
                     f"compaction: the checksum of the batch at offset {batch.base_offset} is wrong",
                 )
-            self.producer_ids.add(batch.producer_id)
-            self._next_offset, size = batch.next_offset, batch.end
+            run = run or batch.as_run()
+            self.producer_ids.update(run.producers)
+            self._next_offset, size = run.next_offset, run.end
         return size
 
     def close(self) -> None:
@@ -165,21 +168,18 @@ class SegmentWriter:
         self.discard()
         self._file = self._disk.open(self.segment.path(LOG_SUFFIX + CLEANED_SUFFIX), create=True)
 
-    def add(self, runs: Sequence[Buffer]) -> None:
-        """Append runs of whole batches."""
+    def add(self, pieces: Sequence[Buffer]) -> None:
+        """Append whole batches."""
         assert self._file is not None
-        if not runs:
+        if not pieces:
             return
-        self._file.append(runs)
-        segment = self.segment
-        for run in runs:
-            batch = BatchCursor(run, segment.size)
-            while batch.advance():
-                relative = batch.last_offset - segment.base_offset
-                self._index.add(
-                    relative, batch.position, batch.size, batch.newest_ms, self._interval
-                )
-            segment.size += len(run)
+        segment, data = self.segment, b"".join(pieces)
+        self._file.append([data])
+        batch, end = BatchCursor(data, segment.size), segment.size + len(data)
+        while batch.move_to(segment.size):
+            run = batch.scan(end, DETAILS | GAPS) or batch.as_run()
+            self._index.add(run, segment.base_offset, run.start, self._interval)
+            segment.size = run.end
         segment.written = segment.size
         if segment.size - self._synced >= BURST_BYTES:
             self._file.sync()

@@ -107,7 +107,7 @@ class Cut:
                 segment,
                 file.read,
                 resumed,
-                lambda _batch: None,
+                lambda _run: None,
                 interval_bytes=self.index_interval_bytes,
                 gaps=True,
                 checksums=False,

@@ -11,6 +11,7 @@ from pegel.protocol.messages.fetch import (
     FetchResponse,
     PartitionData,
 )
+from pegel.protocol.record_batch.kernel import HAS_KERNEL
 from pegel.runtime import Clock
 from pegel.runtime.callbacks import ignore
 from pegel.runtime.log_events import Event
@@ -31,9 +32,9 @@ PARTITION_BACK_OFF = 0.020
 PARTITION_BACK_OFF_MAX = 0.500
 # Seconds to delay the next fetch of a partition if the local disk is full.
 NO_ROOM_BACK_OFF = 1.0
-# The most batches of one partition to append in one turn of the event loop. This many small batches
-# take the interpreter about 3 ms, and are still few enough to be written on the event loop.
-BATCHES_PER_TURN = 250
+# The most batches of one partition to append in one turn of the event loop. They take about a
+# millisecond, or several if each belongs to another producer or transaction.
+BATCHES_PER_TURN = 1_000 if HAS_KERNEL else 250
 # The most partitions of a response, and the most seconds, in one turn of the event loop. Each
 # further turn delays the acknowledgement, and needs a write of its own.
 PARTITIONS_PER_TURN, TURN_SECONDS = 100, 0.005

@@ -2,9 +2,6 @@
 
 The header is written by the client. Its largest timestamp, record count and offsets determine how
 long a broker keeps the batch, how it finds it, and what it returns to consumers.
-
-``walk`` gets a part of a batch at a time, and other threads may run in between. Compiled code holds
-the interpreter's lock, so the event loop would otherwise have to wait for a large batch.
 """
 
 from __future__ import annotations
@@ -12,16 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from pegel.protocol.mypyc_support import let_other_threads_run
 from pegel.protocol.record_batch.batch import BatchHeader, check_batch, invalid, read_header
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
 from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_section
-from pegel.protocol.record_batch.fields import IS_COMPILED
-from pegel.protocol.record_batch.repeats import MIN_REPEATS, find_repeats
-from pegel.protocol.record_batch.walk import WalkedRecord, walk
+from pegel.protocol.record_batch.kernel import WalkedRecord, walk
 
-# Records for one call of ``walk``: to check them, and to list them for slower work.
-_CHECKED_AT_ONCE, _LISTED_AT_ONCE = 16_384, 512
+# A batch can have millions of records, so only this many are listed at a time.
+_LISTED_AT_ONCE = 512
 _INT64_MIN, _INT64_MAX = -(2**63), 2**63 - 1
 
 
@@ -47,37 +41,12 @@ def examine(section: bytes, header: BatchHeader) -> BatchProperties:
         CorruptBatchError: INVALID_RECORD if their number differs from the header's, or if they
             cannot be read.
     """
-    count, last_delta = header.record_count, header.last_offset_delta
-    position = number = 0
-    earliest, latest = _INT64_MAX, _INT64_MIN
-    consecutive = has_keys = True
-    # Compiled, walking is faster than looking for repeats.
-    looks = count >= MIN_REPEATS and not IS_COMPILED
-    stretch, next_stretch = 1 if looks else _CHECKED_AT_ONCE, 63
-    while number < count:
-        if number:
-            let_other_threads_run()
-        stop = number + stretch if number + stretch < count else count
-        try:
-            end, low, high, in_order, keyed = walk(
-                section, position, number, stop, last_delta, None
-            )
-        except (IndexError, ValueError) as error:
-            raise _malformed(error, header) from None
-        if stretch == 1:
-            size = end - position
-            repeats, *times = find_repeats(section, position, size, number, count - number)
-            if repeats:
-                stop, end, (low, high) = number + repeats, position + repeats * size, times
-            if repeats < MIN_REPEATS:
-                # Look less and less often, so that this costs nothing if no two records are alike.
-                stretch, next_stretch = next_stretch, min(8 * next_stretch, _CHECKED_AT_ONCE)
-        elif looks:
-            stretch = 1
-        position, number = end, stop
-        earliest = low if low < earliest else earliest  # ``min`` would be a call
-        latest = high if high > latest else latest
-        consecutive, has_keys = consecutive and in_order, has_keys and keyed
+    try:
+        position, earliest, latest, consecutive, has_keys = walk(
+            section, 0, header.record_count, header.last_offset_delta, None
+        )
+    except (IndexError, ValueError) as error:
+        raise _malformed(error, header) from None
     if position != len(section):
         raise _left_over(section, position, header)
     earliest, latest = header.base_timestamp + earliest, header.base_timestamp + latest
@@ -90,12 +59,11 @@ def list_records(section: bytes, header: BatchHeader) -> Iterator[list[WalkedRec
     """The records of a batch, some at a time. Arguments and errors are those of ``examine``."""
     count, base_time, position = header.record_count, header.base_timestamp, 0
     for number in range(0, count, _LISTED_AT_ONCE):
-        let_other_threads_run()
         found: list[WalkedRecord] = []
-        stop = min(count, number + _LISTED_AT_ONCE)
+        some = min(count - number, _LISTED_AT_ONCE)
         try:
             position, earliest, latest, _, _ = walk(
-                section, position, number, stop, header.last_offset_delta, found
+                section, position, some, header.last_offset_delta, found
             )
         except (IndexError, ValueError) as error:
             raise _malformed(error, header) from None

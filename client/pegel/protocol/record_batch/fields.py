@@ -7,7 +7,6 @@ from typing import Any, Final
 from pegel.protocol.mypyc_support import mypyc_attr
 
 IS_COMPILED: Final = not __file__.endswith(".py")
-BUILD: Final = "compiled" if IS_COMPILED else "interpreted"
 
 
 @mypyc_attr(allow_interpreted_subclasses=True)

@@ -1,0 +1,303 @@
+"""The kernel in Python. It defines the interface, and runs where there is no C compiler. Pure.
+
+Tests require the same results and errors from ``kernel.c``, so change both files together.
+``records.py`` describes the format of records, and ``batch.py`` that of a batch's header.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from crc32c import crc32c
+
+from pegel.protocol.record_batch.batch import (
+    CHECKSUM_FROM,
+    CONTROL,
+    HAS_DELETE_HORIZON,
+    HEADER,
+    HEADER_SIZE,
+    LENGTH_OVERHEAD,
+    MAGIC,
+    TRANSACTIONAL,
+    BatchHeader,
+    check_counts,
+    newest_timestamp,
+    read_header,
+)
+from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
+
+# The options of ``scan``.
+GAPS: Final = 1
+CHECKSUMS: Final = 2
+DETAILS: Final = 4
+# The largest position, offset or count, for a limit that the caller does not need.
+UNLIMITED: Final = 2**63 - 1
+
+_INT64_MIN: Final = -(2**63)
+_CODEC_MASK: Final = 0x07
+
+# Offset delta, timestamp delta, key, whether the value is null, and where the record starts and
+# ends.
+WalkedRecord = tuple[int, int, bytes | None, bool, int, int]
+
+
+class Run(NamedTuple):
+    """Stored batches that follow each other in one leader epoch, as ``scan`` has found them.
+
+    Attributes:
+        data, origin: the bytes that were scanned, and the position of the first of them.
+        start, last, end: where the first batch begins, the last one begins, and the last one ends.
+        oldest_ms, newest_ms: the smallest and the largest ``BatchHeader.newest_ms``.
+        starts, next_offsets, newest_so_far: for each batch, where it begins, the offset after it,
+            and the run's ``newest_ms`` up to that batch. All three lists are sorted.
+        producers: by producer id, the positions of that producer's batches, in series. Within a
+            series, the producer's epoch stays the same, timestamps do not fall, and all batches or
+            none are transactional. A control batch is a series by itself.
+
+    The last four attributes are empty without the option ``DETAILS``.
+    """
+
+    data: Buffer
+    origin: int
+    start: int
+    last: int
+    end: int
+    batches: int
+    records: int
+    base_offset: int
+    next_offset: int
+    leader_epoch: int
+    oldest_ms: int
+    newest_ms: int
+    starts: list[int]
+    next_offsets: list[int]
+    newest_so_far: list[int]
+    producers: dict[int, list[list[int]]]
+
+
+class Keys(NamedTuple):
+    """The records that ``list_keys`` has found.
+
+    Attributes:
+        keys, offsets: one item for each record.
+        ends, counts: for each batch, where it ends, and the number of records up to its end.
+        next_offset: the offset after the last batch.
+    """
+
+    keys: list[bytes]
+    offsets: list[int]
+    ends: list[int]
+    counts: list[int]
+    next_offset: int
+
+
+def scan(
+    data: Buffer, origin: int, start: int, stop: int, end_offset: int, most: int, options: int, /
+) -> Run | None:
+    """Return the longest run that begins at ``start``, or None if the first batch does not qualify.
+
+    ``data`` begins at position ``origin``. A run has at most ``most`` batches, and ends at or
+    before both position ``stop`` and offset ``end_offset``. Each batch has a well-formed header and
+    the leader epoch of the first one, and begins at the offset where the batch before it ends.
+
+    Options:
+        GAPS: a batch may also begin at a later offset.
+        CHECKSUMS: each batch must be whole, and pass ``check_batch``. Without this option, ``data``
+            only needs to have the header of the last batch.
+        DETAILS: list the batches and their producers.
+    """
+    view = memoryview(data)
+    starts: list[int] = []
+    next_offsets: list[int] = []
+    newest_so_far: list[int] = []
+    producers: dict[int, list[list[int]]] = {}
+    previous: dict[int, tuple[int, int, int]] = {}  # by producer id: what its series had last
+    batches = records = first_offset = next_offset = first_epoch = 0
+    oldest_ms, newest_ms = UNLIMITED, _INT64_MIN
+    position = last = start
+    while batches < most and 0 <= (at := position - origin) <= len(view) - HEADER_SIZE:
+        (
+            base_offset, length, leader_epoch, magic, crc, attributes, last_delta,
+            base_timestamp, max_timestamp, producer_id, producer_epoch, _, count,
+        ) = HEADER.unpack_from(view, at)  # fmt: skip
+        size = length + LENGTH_OVERHEAD
+        if magic != MAGIC or not HEADER_SIZE <= size <= stop - position:
+            break
+        if not next_offset <= base_offset <= base_offset + last_delta < end_offset:
+            break
+        if batches and (
+            leader_epoch != first_epoch or (base_offset > next_offset and not options & GAPS)
+        ):
+            break
+        if options & CHECKSUMS:
+            if at + size > len(view) or crc32c(view[at + CHECKSUM_FROM : at + size]) != crc:
+                break
+            try:
+                check_counts(attributes, count, last_delta, size)
+            except CorruptBatchError:
+                break
+
+        if not batches:
+            first_offset, first_epoch = base_offset, leader_epoch
+        next_offset = base_offset + last_delta + 1
+        timestamp = newest_timestamp(attributes, base_timestamp, max_timestamp)
+        oldest_ms, newest_ms = min(oldest_ms, timestamp), max(newest_ms, timestamp)
+        if options & DETAILS:
+            starts.append(position)
+            next_offsets.append(next_offset)
+            newest_so_far.append(newest_ms)
+            if producer_id >= 0:
+                this = producer_epoch, attributes & (TRANSACTIONAL | CONTROL), timestamp
+                before, previous[producer_id] = previous.get(producer_id), this
+                if before and before[:2] == this[:2] and before <= this and not this[1] & CONTROL:
+                    producers[producer_id][-1].append(position)
+                else:
+                    producers.setdefault(producer_id, []).append([position])
+        batches, records = batches + 1, records + count
+        last, position = position, position + size
+    if not batches:
+        return None
+    return Run(
+        data, origin, start, last, position, batches, records, first_offset, next_offset,
+        first_epoch, oldest_ms, newest_ms, starts, next_offsets, newest_so_far, producers,
+    )  # fmt: skip
+
+
+def list_keys(data: Buffer, start: int, stop: int, end_offset: int, most: int, /) -> Keys | None:
+    """List the keys of the plain batches from ``start`` on, or return None if the first is not one.
+
+    A plain batch is uncompressed, belongs to no transaction and has no delete horizon. It has
+    records, and each of them is well-formed and has a key and a value. Checksums are not checked.
+
+    The list ends at or before position ``stop`` and offset ``end_offset``, and has at most ``most``
+    records.
+    """
+    found = Keys([], [], [], [], 0)
+    stop, next_offset = min(stop, len(data)), 0
+    while 0 <= start <= stop - HEADER_SIZE:
+        header = read_header(data, start)
+        end = start + header.size
+        if (
+            not start + HEADER_SIZE <= end <= stop
+            or not 0 <= header.base_offset <= header.last_offset < end_offset
+            or not 0 < header.record_count <= most - len(found.keys)
+            or header.attributes & (_CODEC_MASK | TRANSACTIONAL | CONTROL | HAS_DELETE_HORIZON)
+        ):
+            break
+        records = _plain_records(bytes(data[start + HEADER_SIZE : end]), header)
+        if not records:
+            break
+        for delta, key in records:
+            found.keys.append(key)
+            found.offsets.append(header.base_offset + delta)
+        found.ends.append(end)
+        found.counts.append(len(found.keys))
+        start, next_offset = end, header.next_offset
+    return found._replace(next_offset=next_offset) if found.ends else None
+
+
+def _plain_records(section: bytes, header: BatchHeader) -> list[tuple[int, bytes]]:
+    """Return the offset delta and key of each record, or nothing if a record is not plain."""
+    records: list[WalkedRecord] = []
+    try:
+        end, earliest, latest, _, _ = walk(
+            section, 0, header.record_count, header.last_offset_delta, records
+        )
+    except (IndexError, ValueError):
+        return []
+    base = header.base_timestamp
+    if end != len(section) or base + earliest < _INT64_MIN or base + latest > UNLIMITED:
+        return []
+    plain = [
+        (delta, key) for delta, _, key, is_null, _, _ in records if key is not None and not is_null
+    ]
+    return plain if len(plain) == len(records) else []
+
+
+def walk(
+    data: bytes, at: int, count: int, last_delta: int, found: list[WalkedRecord] | None, /
+) -> tuple[int, int, int, bool, bool]:
+    """Check the ``count`` records that begin at ``at``. This defines a well-formed record.
+
+    Returns the position after the records, their smallest and largest timestamp delta, whether
+    their offset deltas are 0, 1, 2, …, and whether all have keys.
+
+    Args:
+        last_delta: the largest offset delta that the batch allows.
+        found: the records are appended to this list.
+
+    Raises:
+        IndexError: ``data`` ends within a record.
+        ValueError: a record is malformed.
+    """
+    earliest, latest = UNLIMITED, _INT64_MIN
+    consecutive = has_keys = True
+    for number in range(count):
+        start = at
+        length, body = _read_varint(data, at, 32)
+        time, at = _read_varint(data, body + 1, 64)  # after the unused attributes
+        delta, at = _read_varint(data, at, 32)
+        if not 0 <= delta <= last_delta:
+            raise ValueError("an offset is outside its batch")
+
+        key_size, key_at = _read_varint(data, at, 32)
+        if key_size < -1:
+            raise ValueError("a key has a negative length")
+        key_end = key_at + key_size if key_size > 0 else key_at
+        value_size, at = _read_varint(data, key_end, 32)
+        if value_size < -1:
+            raise ValueError("a value has a negative length")
+        headers, at = _read_varint(data, at + value_size if value_size > 0 else at, 32)
+        if headers:
+            at = _skip_headers(data, at, headers)
+        if length != at - body:
+            raise ValueError("a record's length and its fields differ")
+
+        if time < earliest:  # noqa: PLR1730 (``min`` would be a call)
+            earliest = time
+        if time > latest:  # noqa: PLR1730
+            latest = time
+        consecutive = consecutive and delta == number
+        has_keys = has_keys and key_size >= 0
+        if found is not None:
+            key = None if key_size < 0 else data[key_at:key_end]
+            found.append((delta, time, key, value_size < 0, start, at))
+    return at, earliest, latest, consecutive, has_keys
+
+
+def _skip_headers(data: bytes, at: int, count: int) -> int:
+    """Check a record's headers, and return the position after them."""
+    if count < 0:
+        raise ValueError("the number of headers is negative")
+    for _ in range(count):
+        size, at = _read_varint(data, at, 32)
+        if size < 0:
+            raise ValueError("a header has no name")
+        size, at = _read_varint(data, at + size, 32)
+        if size < -1:
+            raise ValueError("the value of a header has a negative length")
+        at += max(size, 0)
+    if at > len(data):
+        raise IndexError
+    return at
+
+
+def _read_varint(data: bytes, at: int, bits: int) -> tuple[int, int]:
+    """Return the signed number of 32 or 64 bits at ``at``, and the position after it."""
+    byte = data[at]
+    if byte < 0x80:
+        return (byte >> 1) ^ -(byte & 1), at + 1
+    folded, shift = byte & 0x7F, 7
+    while True:
+        at += 1
+        byte = data[at]
+        folded |= (byte & 0x7F) << shift
+        if byte < 0x80:
+            break
+        shift += 7
+        if shift >= bits:
+            raise ValueError("a number is out of range")
+    # The smallest number of 64 bits is refused too, because it cannot be negated.
+    if folded >> bits or folded == 2**64 - 1:
+        raise ValueError("a number is out of range")
+    return (folded >> 1) ^ -(folded & 1), at + 1
