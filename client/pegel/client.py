@@ -7,8 +7,8 @@ import random
 import re
 import uuid
 import warnings
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import AsyncExitStack
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
 from types import TracebackType
@@ -29,7 +29,7 @@ from pegel.addons.queues.worker import StopEvent
 from pegel.admin.admin import Admin
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.ending import ending, is_hurried, leave_block, raise_first
+from pegel.cluster.ending import closing, current_ending, leave_block, raise_first
 from pegel.cluster.keep_alive import HeartbeatRunner, HeartbeatTasks, HeartbeatThread
 from pegel.cluster.outage import Outage
 from pegel.config import (
@@ -60,6 +60,7 @@ from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.producer import Producer
 from pegel.producer.serializers import Serializer, Serializers
 from pegel.runtime import Clock, Network
+from pegel.runtime.arguments import check_number
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
@@ -74,6 +75,9 @@ from pegel.types import (
     V,
     as_partition,
 )
+
+# Seconds by which a member may exceed the timeout of ``close``, to report what it gives up.
+_CLOSE_GRACE = 0.5
 
 
 class _Member(Protocol):
@@ -164,25 +168,33 @@ class AsyncClient:
     ) -> None:
         await leave_block(self.close, error, "the client")
 
-    async def close(self) -> None:
+    async def close(self, timeout: float | None = None) -> None:
         """Close the client's producers, consumers and queues, and then all connections.
 
         Waits for buffered records and commits, as ``Producer.close`` and ``Consumer.close`` do.
-        While an exception is being handled, it waits about 5 seconds, and logs what is left.
         Members leave their groups. Each lock that this client still holds passes to the next
         waiter.
 
+        Args:
+            timeout: seconds for all of that, except for the time that ``on_revoked`` takes.
+
         Raises:
-            PegelError: a record or a commit has failed, and no other call has reported that.
+            PegelError: a record or a commit has failed, and no other call has reported that. If
+                another exception is propagating, this one is only logged.
+            TypeError, ValueError: an invalid ``timeout``.
         """
-        if self._closed:
-            return
+        if timeout is not None:
+            check_number("timeout", timeout)
+        if not self._closed:
+            with closing("the client", timeout):
+                await self._close()
+
+    async def _close(self) -> None:
         self._closed = True
         for reader in self._readers:
             if isinstance(reader, Consumer):
                 reader._on_closing()
         async with AsyncExitStack() as last_first:
-            last_first.enter_context(ending(in_a_hurry=is_hurried()))
             last_first.push_async_callback(self._cluster.close)
             if self._heartbeat_runner is not None:
                 last_first.push_async_callback(self._heartbeat_runner.close)
@@ -194,11 +206,11 @@ class AsyncClient:
 
     async def _close_together(self) -> None:
         # Producers come first, because their errors matter most.
-        closing = [producer._close_with_client() for producer in list(self._producers)]
-        closing.append(unclosed.close_dropped(self._cluster))
-        closing += [reader.close() for reader in list(self._readers)]
-        closing += [member._close_with_client() for member in list(self._other_members)]
-        raise_first(await asyncio.gather(*closing, return_exceptions=True))
+        parts = [producer._close_with_client() for producer in list(self._producers)]
+        parts.append(unclosed.close_dropped(self._cluster))
+        parts += [reader.close() for reader in list(self._readers)]
+        parts += [_in_time(member._close_with_client()) for member in list(self._other_members)]
+        raise_first(await asyncio.gather(*parts, return_exceptions=True))
 
     async def create_topic(
         self,
@@ -602,6 +614,14 @@ class AsyncClient:
         self._cluster.pool.check_process()
         if self._closed:
             raise ClosedError("the client is closed")
+
+
+async def _in_time(close: Awaitable[None]) -> None:
+    """Keep to an explicit timeout even if the member began to close earlier, without one."""
+    deadline = current_ending().deadline
+    with suppress(TimeoutError):
+        async with asyncio.timeout_at(None if deadline is None else deadline + _CLOSE_GRACE):
+            await close
 
 
 def _transaction_wait(

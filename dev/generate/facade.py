@@ -98,6 +98,7 @@ FACADES = (
     Facade(
         "sync/client.py", "Client", "client.AsyncClient", ("client.py",), "A client of one cluster",
         "from dataclasses import replace\n"
+        "from pegel.runtime.arguments import check_number\n"
         "from pegel.runtime.sigterm import SIGTERM\n"
         "from pegel.sync.admin import Admin\n"
         "from pegel.sync.consumer import Consumer\n"
@@ -144,11 +145,13 @@ BODIES = {
             self.state = State(self._portal, inner.state)
     ''',
     "Client.close": '''
-        def close(self) -> None:
+        def close(self, timeout: float | None = None) -> None:
             DOC
+            if timeout is not None:  # here too, because the thread ends even after an error
+                check_number("timeout", timeout)
             if self._portal.foreign:
                 return
-            self._portal.call_last(self._inner.close())
+            self._portal.call_last(self._inner.close(timeout))
     ''',
     "Producer.send_soon": '''
         def send_soon(
@@ -195,7 +198,7 @@ BODIES = {
             traceback: TracebackType | None,
         ) -> None:
             if not self._portal.foreign:  # in a fork's child, the block is still the parent's
-                self._portal.portal.call(self._inner.__aexit__(kind, error, traceback))
+                self._portal.portal.call_closing(self._inner.__aexit__(kind, error, traceback))
     ''',
     "Consumer.stop": '''
         def stop(self) -> None:
@@ -263,7 +266,8 @@ BODIES = {
     "Queue.close": '''
         def close(self) -> None:
             DOC
-            self.__exit__(*sys.exc_info())
+            if not self._portal.foreign:
+                self._portal.call_closing(self._inner._close_after(sys.exception()))
     ''',
     # What an owner has is read here: the news of its loss must not wait for another thread.
     "Loss.is_set": '''
@@ -346,6 +350,10 @@ BODIES = {
             return self
     ''',
 }  # fmt: skip
+# The program may close the client inside these blocks, to give it a timeout.
+BODIES["Consumer.__aexit__"] = BODIES["Queue.__aexit__"] = BODIES["__aexit__"].replace(
+    ".call(", ".call_closing("
+)
 CONSUMER_ATTRIBUTES = """
         self._lock = threading.Lock()
         self._watch = ConsumerWatch(portal, inner)"""

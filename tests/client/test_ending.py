@@ -10,7 +10,8 @@ import pytest
 
 import pegel
 from dev.support.tiers import marked
-from pegel.cluster.ending import is_failure
+from pegel.cluster.ending import cause_of
+from pegel.cluster.patience import Cause
 from tests.client.consumer.simulated import protocols, read, simulated
 
 WAYS = ["producer's block", "producer.close", "client's block", "dropped", "sys.exit(0)"]
@@ -160,7 +161,10 @@ async def test_a_worker_raises_if_its_last_job_is_not_confirmed(site):
 
 
 def test_what_counts_as_a_failure():
-    normal = [None, SystemExit(), SystemExit(0), GeneratorExit()]
-    failures = [SystemExit(1), SystemExit("why"), KeyboardInterrupt(), asyncio.CancelledError()]
-    assert not any(map(is_failure, normal))
-    assert all(map(is_failure, failures))
+    causes = {
+        Cause.FINISHED: [None, SystemExit(), SystemExit(0), GeneratorExit()],
+        Cause.FAILED: [LookupError(), SystemExit(1), SystemExit("why")],
+        Cause.INTERRUPTED: [KeyboardInterrupt(), asyncio.CancelledError()],
+    }
+    for cause, errors in causes.items():
+        assert set(map(cause_of, errors)) == {cause}

@@ -181,6 +181,7 @@ CORES = [
     "broker/pegel_broker/coordinator/transaction/shard.py",
     "broker/pegel_broker/coordinator/transaction/states.py",
     "client/pegel/protocol/partitioning.py",
+    "client/pegel/cluster/patience.py",
     "client/pegel/producer/idempotence.py",
     "client/pegel/producer/partitioner.py",
     "client/pegel/producer/transactions.py",

@@ -1,82 +1,132 @@
-"""The rule for closing anything that buffers records, commits or acknowledgements.
+"""Finds out how the program ends, waits as ``patience`` says, and reports what closing gives up.
 
-At a normal end, everything that is buffered is delivered, or its failure is raised. Closing waits
-as long as a delivery may take, and explains a long wait in the log.
-
-An exception, Ctrl-C or a cancellation makes the end a hurried one. Closing then waits only briefly,
-and logs what it leaves behind, so that the program's own exception is the one that it gets.
+Closing raises each failure that the program has not received yet. If the program's own exception
+has to propagate, the failure is logged instead.
 """
 
 from __future__ import annotations
 
 import asyncio
+import dis
 import logging
 import sys
 from collections.abc import Awaitable, Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+from dataclasses import replace
+from functools import lru_cache
+from math import inf
+from types import CodeType
 
+from pegel.cluster.patience import Cause, Ending
 from pegel.errors import PegelError
 from pegel.runtime.plurals import span
 
 _log = logging.getLogger("pegel.client")
 
-# Seconds for which a hurried end waits.
-SHORT_WAIT = 5.0
 # Seconds until a wait is explained in the log, and between two explanations.
 _EXPLAIN_AFTER, _EXPLAIN_EVERY = 5.0, 15.0
+# Seconds between two checks for progress, and by which a timer may fire early.
+_LOOK_EVERY, _TIMER_RESOLUTION = 0.1, 0.001
+_FINISHED = Ending()
 
 # Carries the caller's state to the tasks, and to the thread, that close things on its behalf.
-hurried: ContextVar[bool | None] = ContextVar("hurried", default=None)
+callers_ending: ContextVar[Ending | None] = ContextVar("callers_ending", default=None)
 
 
-def is_failure(error: BaseException | None) -> bool:
-    """Whether ``error`` makes an end a hurried one.
-
-    ``sys.exit(0)`` reports success, and a generator is closed when a loop over it is left.
-    """
+def cause_of(error: BaseException | None) -> Cause:
+    """``sys.exit(0)`` reports success, and a generator is closed when a loop over it is left."""
+    if error is None or isinstance(error, GeneratorExit):
+        return Cause.FINISHED
     if isinstance(error, SystemExit):
-        return error.code not in (None, 0)
-    return error is not None and not isinstance(error, GeneratorExit)
+        return Cause.FINISHED if error.code in (None, 0) else Cause.FAILED
+    return Cause.FAILED if isinstance(error, Exception) else Cause.INTERRUPTED
 
 
-def is_hurried() -> bool:
-    """Whether the current call cleans up after a failure, as in a ``finally`` block."""
-    decided = hurried.get()
-    return is_failure(sys.exception()) if decided is None else decided
+def current_ending() -> Ending:
+    """Return what the caller's state would mean for a call of ``close``.
+
+    The exception that is being handled may have nothing to do with that call. So it shortens only
+    a wait without progress, and the loss is raised unless that would replace the exception.
+    """
+    if (known := callers_ending.get()) is not None:
+        return known
+    if (error := sys.exception()) is None:
+        return _FINISHED
+    cause, trace = cause_of(error), error.__traceback__
+    propagates = trace is None or _raises_again(trace.tb_frame.f_code, trace.tb_frame.f_lasti)
+    return Ending(cause, has_exception=True, only_logs=propagates and cause is not Cause.FINISHED)
 
 
-def is_exit_hurried() -> bool:
-    """Whether the interpreter is ending because of an exception that nothing has caught."""
-    is_interactive = hasattr(sys, "ps1")
-    return not is_interactive and is_failure(getattr(sys, "last_value", None))
+@lru_cache(maxsize=256)
+def _raises_again(code: CodeType, position: int) -> bool:
+    """Whether the handler at ``position`` ends like ``finally``, not like a plain ``except``."""
+    for instruction in dis.get_instructions(code):
+        name = instruction.opname
+        if instruction.offset > position and name in {"POP_EXCEPT", "RAISE_VARARGS", "RERAISE"}:
+            return name != "POP_EXCEPT"
+    return True
 
 
 @contextmanager
-def ending(*, in_a_hurry: bool) -> Iterator[None]:
-    """Decide what ``is_hurried`` returns within the block, and in the tasks that it starts."""
-    token = hurried.set(in_a_hurry)
+def ending_as(ending: Ending) -> Iterator[None]:
+    """Decide what ``current_ending`` returns within the block, and in the tasks that it starts."""
+    token = callers_ending.set(ending)
     try:
         yield
     finally:
-        hurried.reset(token)
+        with suppress(ValueError):  # the garbage collector closes a task in another context
+            callers_ending.reset(token)
+
+
+@contextmanager
+def closing(
+    what: str, timeout: float | None = None, error: BaseException | None = None
+) -> Iterator[None]:
+    """A block that closes ``what``; logs its failure if the program's exception has to propagate.
+
+    Args:
+        timeout: seconds for all that is closed within the block.
+        error: the program's exception, which gets a note on that failure.
+    """
+    ending = current_ending()
+    deadline = ending.deadline
+    if timeout is not None:
+        deadline = asyncio.get_running_loop().time() + within_deadline(timeout)
+    try:
+        with ending_as(replace(ending, only_logs=False, deadline=deadline)):
+            yield
+    except PegelError as failure:
+        if not ending.only_logs:
+            raise
+        if failure is not error:
+            if error is not None:
+                error.add_note(f"and on closing {what}: {failure}")
+            # Nobody sees the notes of a cancellation, of SystemExit, or of an error that is caught.
+            _log.error("on closing %s: %s", what, with_notes(failure))
 
 
 async def leave_block(
     close: Callable[[], Awaitable[None]], error: BaseException | None, what: str
 ) -> None:
     """Close ``what`` at the end of a ``with`` block, whose body has raised ``error``."""
-    has_failed = is_failure(error)
-    try:
-        with ending(in_a_hurry=has_failed):
-            await close()
-    except PegelError as closing:
-        if error is None or not has_failed:
-            raise
-        if closing is not error:
-            error.add_note(f"and on closing {what}: {closing}")
-            # Nobody sees the notes of a cancellation, of SystemExit, or of an error that is caught.
-            _log.error("on closing %s: %s", what, with_notes(closing))
+    outer, cause = current_ending(), cause_of(error)
+    ending = Ending(
+        cause,
+        has_exception=outer.has_exception or error is not None,
+        only_logs=cause is not Cause.FINISHED,
+        deadline=outer.deadline,
+    )
+    with ending_as(ending), closing(what, error=error):
+        await close()
+
+
+def within_deadline(seconds: float) -> float:
+    """Shorten a step of closing to what is left of an explicit timeout."""
+    deadline = current_ending().deadline
+    if deadline is None:
+        return seconds
+    return max(0.0, min(seconds, deadline - asyncio.get_running_loop().time()))
 
 
 def raise_first(outcomes: Iterable[BaseException | None]) -> None:
@@ -94,22 +144,78 @@ def with_notes(error: BaseException) -> str:
     return "; ".join([str(error), *getattr(error, "__notes__", ())])
 
 
-@contextmanager
-def explained_wait(waits_for: Callable[[], str], limit: float) -> Iterator[None]:
-    """Log what the block is waiting for, if it takes long; it may take ``limit`` seconds."""
-    loop = asyncio.get_running_loop()
-    deadline = loop.time() + limit
-    timer: asyncio.TimerHandle
+class ClosingWait:
+    """One wait for the brokers, which may have several steps; it begins when it is created.
 
-    def explain() -> None:
-        nonlocal timer
-        timer = loop.call_later(_EXPLAIN_EVERY, explain)
-        left = deadline - loop.time()
-        if left >= 1:
-            _log.warning("closing waits up to %s more for %s", span(round(left)), waits_for())
+    Args:
+        timeout, is_counted_on: see ``Ending.give_up_at``.
+        progress: returns a value that changes whenever the work advances.
+        describe: returns what closing waits for, to explain a long wait in the log.
+    """
 
-    timer = loop.call_later(_EXPLAIN_AFTER, explain)
-    try:
-        yield
-    finally:
-        timer.cancel()
+    def __init__(
+        self,
+        ending: Ending,
+        timeout: float,
+        *,
+        progress: Callable[[], object],
+        is_counted_on: Callable[[], bool],
+        describe: Callable[[], str] | None = None,
+    ) -> None:
+        self._ending, self._timeout = ending, timeout
+        self._progress, self._is_counted_on, self._describe = progress, is_counted_on, describe
+        self._loop = asyncio.get_running_loop()
+        self._began = self._progress_at = self._loop.time()
+        self._explain_at = self._began + _EXPLAIN_AFTER
+        self._last_progress = progress()
+
+    def elapsed(self) -> float:
+        """Seconds since the wait began."""
+        return self._loop.time() - self._began
+
+    def left(self) -> float:
+        """Seconds until closing gives up, unless there is more progress."""
+        if (progress := self._progress()) != self._last_progress:
+            self._last_progress, self._progress_at = progress, self._loop.time()
+        return self._give_up_in(self._progress_at)
+
+    def _give_up_in(self, progress_at: float) -> float:
+        end = self._ending.give_up_at(
+            began=self._began,
+            progress_at=progress_at,
+            timeout=self._timeout,
+            is_counted_on=self._is_counted_on(),
+        )
+        return max(0.0, end - self._loop.time())
+
+    async def until(self, work: Awaitable[object]) -> bool:
+        """Await ``work``; cancel it and return False when it is time to give up."""
+        limit = asyncio.timeout(None)
+        timer: asyncio.Handle
+
+        def look() -> None:
+            nonlocal timer
+            left = self.left()
+            if left < _TIMER_RESOLUTION:
+                limit.reschedule(self._loop.time())
+            else:
+                self._explain(left)
+                timer = self._loop.call_later(min(left, _LOOK_EVERY), look)
+
+        timer = self._loop.call_soon(look)
+        try:
+            async with limit:
+                await work
+        except TimeoutError:
+            if not limit.expired():
+                raise
+            return False
+        finally:
+            timer.cancel()
+        return True
+
+    def _explain(self, left: float) -> None:
+        if self._describe is not None and self._loop.time() >= self._explain_at and left >= 1:
+            self._explain_at += _EXPLAIN_EVERY
+            most = span(round(self._give_up_in(progress_at=inf), 0))
+            _log.warning("closing waits up to %s more for %s", most, self._describe())

@@ -13,9 +13,10 @@ from typing import Generic, SupportsIndex, cast
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.cluster.ending import SHORT_WAIT, is_hurried, leave_block
+from pegel.cluster.ending import closing, leave_block, within_deadline
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
+from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.classic_heartbeats import Identity
 from pegel.consumer.cursor import Loop
@@ -263,7 +264,9 @@ class Consumer(Generic[K, V]):
         """End all loops over this consumer at their next step; safe in any thread or signal.
 
         A loop finishes its current record or batch, which is committed when the consumer is closed.
-        A loop that is waiting for records ends at once, and ``next_batch`` returns ``None``.
+        A loop that is waiting for records ends at once, and ``next_batch`` returns ``None``. From
+        now on, the last commit, or a transaction of this consumer, fails if brokers confirm nothing
+        for 5 seconds.
         """
         self._stopped = True
         self._progress.interrupt()
@@ -283,16 +286,17 @@ class Consumer(Generic[K, V]):
 
         Args:
             timeout: seconds to wait for the coordinator; a commit that fails is then only logged.
-                By default, the last commit may take the client's ``request_timeout``. While an
-                exception is being handled, the default is 5.
+                By default, the last commit may take the client's ``request_timeout``, but only 5
+                seconds after ``stop``, a commit's timeout or an exception.
 
         Raises:
             PegelError: what has been processed could not be committed. If the reason is a
-                rebalance, that is only logged.
+                rebalance, or another exception is propagating, that is only logged.
         """
         if self._closed:
             if self._closing is not None and self._closing is not asyncio.current_task():
-                await asyncio.wait([self._closing])  # the client's connections have to outlast it
+                # The client's connections have to outlast it.
+                await asyncio.wait([self._closing], timeout=within_deadline(2 * SHORT_WAIT))
             return
         self._on_closing()
         self._closed = True
@@ -308,18 +312,19 @@ class Consumer(Generic[K, V]):
             self._watch.end()
         fetcher.close()
         if self._group is not None:
-            await self._depart(self._group, timeout)
+            with closing("the consumer"):
+                await self._depart(self._group, timeout)
 
     async def _depart(self, group: GroupSession | StandaloneGroup, timeout: float | None) -> None:
         self._departing = True
         try:
-            if timeout is None and not is_hurried():
-                await group.offsets.deliver_commits()
-        except asyncio.CancelledError:
+            if timeout is None:
+                await group.offsets.deliver_commits(is_stopped=self._stopped)
+        except (asyncio.CancelledError, CommitFailedError):  # there is no time for anything else
             timeout = 0.0
             raise
         finally:
-            timeout = SHORT_WAIT if timeout is None else timeout
+            timeout = within_deadline(SHORT_WAIT if timeout is None else timeout)
             self._request_timeout = min(self._request_timeout, timeout)  # for calls in the hook
             try:
                 await group.close(timeout)

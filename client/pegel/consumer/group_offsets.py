@@ -20,19 +20,20 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.cluster.ending import explained_wait
+from pegel.cluster.ending import ClosingWait, current_ending
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.config import ConsumerOptions
 from pegel.consumer.beginning import decode, without_notes
 from pegel.consumer.commit_hold import CommitHold
 from pegel.consumer.fetcher import Fetcher
-from pegel.consumer.offsets import AutoCommit, by_hand, fetch_offsets, not_deleted
+from pegel.consumer.offsets import AutoCommit, by_hand, fetch_offsets, not_deleted, not_in_time
 from pegel.consumer.positions import warn_of_deleted
 from pegel.consumer.progress import Progress, RewindPoint
 from pegel.consumer.starts import StartPoints
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.consumer.topic_ids import SendCommit, TopicIds, commit_unless_deleted, is_deleted
 from pegel.errors import NoOffsetError, PegelError
+from pegel.protocol.errors import ErrorCode
 from pegel.runtime.caller import has_failed, has_finished
 from pegel.runtime.limited_log import LimitedLog, some
 from pegel.types import CommittedOffset, TopicPartition
@@ -295,9 +296,16 @@ class GroupOffsets:
                 self._coordinator.name,
                 some(f"{tp} at {at.offset}" for tp, at in offsets.items() if tp not in current),
             )
-        async with by_hand(self._auto, current, timeout) as left:
-            self._forget_waiting(current)
-            await self._send_with_starts(current, left, ids)
+        try:
+            async with by_hand(self._auto, current, timeout) as left:
+                self._forget_waiting(current)
+                await self._send_with_starts(current, left, ids)
+        except PegelError as error:
+            if self._auto is not None and (
+                error.retriable or error.code is ErrorCode.REQUEST_TIMED_OUT
+            ):
+                self._auto.is_overdue = True
+            raise
 
     def _without_deleted(
         self, offsets: Mapping[TopicPartition, CommittedOffset], *, in_hook: bool
@@ -366,20 +374,31 @@ class GroupOffsets:
         if self._auto is not None:
             await self._auto.flush(timeout)
 
-    async def deliver_commits(self) -> None:
-        """At a normal end: wait for the automatic commits for as long as a commit may take.
+    async def deliver_commits(self, *, is_stopped: bool) -> None:
+        """On closing: wait for the automatic commits for as long as that helps.
 
         Raises:
+            CommitFailedError: closing has given them up.
             PegelError: not committed, for another reason than a rebalance.
         """
-        if self._auto is not None:
-            failure = self._auto.failure
-            if failure is not None and failure is self._fetcher.error:  # No read has reported it.
-                raise failure
-            limit = self._cluster.options.request_timeout
-            what = f"the last commit of group {self._coordinator.name!r}"
-            with explained_wait(lambda: f"{what}: its coordinator does not respond", limit):
-                await self._auto.deliver(limit)
+        auto = self._auto
+        if auto is None:
+            return
+        failure = auto.failure
+        if failure is not None and failure is self._fetcher.error:  # No read has reported it.
+            raise failure
+        what = f"the last commit of group {self._coordinator.name!r}"
+        wait = ClosingWait(
+            current_ending(),
+            self._cluster.options.request_timeout,
+            progress=lambda: auto.commits,
+            is_counted_on=lambda: not (is_stopped or auto.is_overdue),
+            describe=lambda: f"{what}: its coordinator does not respond",
+        )
+        if not await wait.until(auto.deliver()):
+            await auto.close()
+            auto.forget(self._subscription.states)
+            raise not_in_time(round(wait.elapsed(), 1)) from auto.failure
 
     async def flush_or_warn(self, timeout: float) -> None:
         """Wait for the automatic commits; a failure is logged."""
@@ -437,7 +456,7 @@ class GroupOffsets:
         if self._is_closing:  # a client asks before it closes its consumers in other tasks
             return
         self._is_closing = True
-        if has_finished(self._progress.caller):
+        if not current_ending().has_exception and has_finished(self._progress.caller):
             self._hold.release()
         else:
             self._warn_of_repeats(self._subscription.states)

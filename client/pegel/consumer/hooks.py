@@ -10,7 +10,7 @@ from contextlib import suppress
 from contextvars import copy_context
 from dataclasses import dataclass
 
-from pegel.cluster.ending import SHORT_WAIT
+from pegel.cluster.patience import SHORT_WAIT
 from pegel.runtime.caller import Caller, acting_for, current_caller
 from pegel.runtime.plurals import span
 from pegel.types import TopicPartition

@@ -301,6 +301,9 @@ class AutoCommit:
         # Why the latest commit has failed, if it has.
         self.failure: PegelError | None = None
         self._attempted = BroadcastEvent()
+        self.commits = 0  # that have succeeded
+        # Since the last of them, a commit of the program has timed out.
+        self.is_overdue = False
 
     def finished(self, tp: TopicPartition, committed: CommittedOffset) -> None:
         """Everything before ``committed`` has been processed."""
@@ -332,23 +335,19 @@ class AutoCommit:
         except TimeoutError:
             raise not_in_time(timeout) from None
 
-    async def deliver(self, timeout: float) -> None:
+    async def deliver(self) -> None:
         """Wait for the commits that are due, unless the group refuses one because it rebalances.
 
         A closing member must not delay a rebalance, in which records may be repeated anyway.
 
         Raises:
-            PegelError: a commit has failed for another reason, or not in ``timeout`` seconds.
+            PegelError: a commit has failed for another reason.
         """
         if self._task is None:
             return
         self._is_awaited.set()
-        try:
-            async with asyncio.timeout(timeout):
-                while self._task is not None and not isinstance(self.failure, CommitFailedError):
-                    await self._attempted.wait()
-        except TimeoutError:
-            raise not_in_time(timeout) from self.failure
+        while self._task is not None and not isinstance(self.failure, CommitFailedError):
+            await self._attempted.wait()
         if self.failure is not None and not isinstance(self.failure, CommitFailedError):
             raise self.failure
 
@@ -399,6 +398,8 @@ class AutoCommit:
             self._under_way = offsets
             try:
                 await self._commit({**offsets})
+                self.commits += 1
+                self.is_overdue = False
             except (PegelError, asyncio.CancelledError) as error:
                 if not isinstance(error, PegelError) or error.retriable:
                     # Offsets processed in the meantime are higher and take precedence.
@@ -438,6 +439,7 @@ async def by_hand(
     try:
         yield max(0.0, ends - asyncio.get_running_loop().time())
         auto.forget(partitions)
+        auto.is_overdue = False
     finally:
         auto.turn.release()
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 
 from pegel.errors import RequestTimeoutError
-from pegel.producer.batch import ProducerBatch
+from pegel.producer.batch import ProducerBatch, on_send_cancelled
 from pegel.runtime.plurals import span
 from pegel.types import RecordMetadata
 
@@ -20,8 +20,10 @@ async def acknowledged(batch: ProducerBatch, index: int) -> RecordMetadata:
         waiter = batch.waiter()
         try:
             await waiter
-        except BaseException:
+        except BaseException as error:
             batch.leave(waiter)
+            if isinstance(error, asyncio.CancelledError):
+                on_send_cancelled(batch, index)
             raise
         if batch.halves is None:
             return batch.metadata(index, batch.result())

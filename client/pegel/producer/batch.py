@@ -12,11 +12,12 @@ from typing import Any, Final
 
 from pegel.producer.headers import frozen
 from pegel.producer.idempotence import NO_IDENTITY, NO_SEQUENCE, SEQUENCES, ProducerIdentity
-from pegel.producer.losses import Loss
+from pegel.producer.losses import Loss, Losses
 from pegel.producer.sparse_columns import fit, put_at
 from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.protocol.record_batch.encode import Headers
+from pegel.runtime.caller import if_timed_out
 from pegel.types import OffsetRange, RecordMetadata, SendResult
 
 _log = logging.getLogger("pegel.producer")
@@ -50,7 +51,7 @@ class ProducerBatch:
         done: the batch was acknowledged, was split, or has failed.
         error: why the batch failed.
         alone: records without a delivery; the call that sent them is waiting for them.
-        awaited: records whose delivery somebody has awaited.
+        awaited: records whose delivery somebody awaits, or has got a result or an error for.
         callbacks: the delivery callbacks of its records, if any, until they are called.
         loss: once the batch has failed, counts the records whose failure nobody has been told
             about.
@@ -64,6 +65,8 @@ class ProducerBatch:
 
     __slots__ = (
         "_loop",
+        "_losses",
+        "_overdue",
         "_reserved_at",
         "_reserved_from",
         "_result",
@@ -123,6 +126,8 @@ class ProducerBatch:
         self.awaited = 0
         self.callbacks: Callbacks | None = None
         self.loss: Loss | None = None
+        self._losses: Losses | None = None
+        self._overdue = 0  # one bit for each record of which the program knows that it is late
         self.maybe_written = False
         self.unrefused = 0
         self.number = 0
@@ -233,13 +238,32 @@ class ProducerBatch:
         if self.loss is not None:
             self.loss.on_awaited(records)
 
+    def on_abandoned(self, records: int) -> None:
+        """A wait for this many records has ended without their outcome, so ``flush`` reports it."""
+        self.awaited -= records
+        if self.error is not None and self._losses is not None:
+            self.loss = self._losses.add(self.error, records)
+
+    def on_overdue(self, first: int, count: int) -> None:
+        """The program has been told that these records were not acknowledged in time."""
+        self._overdue |= ((1 << count) - 1) << first
+
+    @property
+    def is_counted_on(self) -> bool:
+        """Whether the program may still expect that one of the records is written."""
+        return self._overdue != (1 << len(self.values)) - 1
+
     def succeed(self, result: BatchResult) -> None:
         if not self.done:
             self._result = result
             self._finish()
 
-    def fail(self, error: Exception) -> None:
+    def fail(self, error: Exception, losses: Losses | None = None) -> None:
+        """Fail all records; ``losses`` counts those whose error nobody is waiting for."""
         if not self.done:
+            self._losses = losses
+            if losses is not None and self.unawaited:
+                self.loss = losses.add(error, self.unawaited)
             self.error, self._trace = error, error.__traceback__
             self._finish()
 
@@ -308,6 +332,7 @@ class ProducerBatch:
             # Those who already await a delivery will register again with the halves. For records
             # without a delivery, it is not known which half they are in.
             half.alone = max(0, len(half) - (len(self) - self.alone))
+            half._overdue = (self._overdue >> start) & ((1 << len(half)) - 1)
             if self.sequence != NO_SEQUENCE:
                 half.assign(self.identity, (self.sequence + start) % SEQUENCES)
             halves.append(half)
@@ -347,13 +372,34 @@ class Delivery:
         while True:
             self._follow()
             batch = self._batch
-            if not self._awaited:
-                self._awaited = True
-                batch.on_awaited(1)
-            if not batch.done:
-                yield from batch.outcome().__await__()
-            if batch.halves is None:
+            self._on_awaited()
+            if batch.done:
                 return batch.metadata(self._index, batch.result())
+            waiter = batch.waiter()
+            try:
+                yield from Forwarded(waiter).__await__()
+            except asyncio.CancelledError:
+                self.on_cancelled()
+                raise
+            finally:
+                batch.leave(waiter)
+
+    def _on_awaited(self) -> None:
+        if not self._awaited:
+            self._awaited = True
+            self._batch.on_awaited(1)
+
+    def on_cancelled(self) -> None:
+        """The wait is being cancelled. Only a timeout tells the program of a failure."""
+        if self._awaited:
+            self._awaited = False
+            self._batch.on_abandoned(1)
+        if_timed_out(self._on_timed_out)
+
+    def _on_timed_out(self) -> None:
+        self._follow()
+        self._on_awaited()
+        self._batch.on_overdue(self._index, 1)
 
     def _follow(self) -> None:
         """If the batch was split, continue with the half that has the record."""
@@ -370,6 +416,16 @@ def deliver(batch: ProducerBatch, index: int) -> Delivery:
     delivery = Delivery()
     delivery._batch, delivery._index, delivery._awaited = batch, index, False
     return delivery
+
+
+def on_send_cancelled(batch: ProducerBatch, index: int) -> None:
+    """A call that waits for its one record is being cancelled: treat that record like any other."""
+    delivery = deliver(batch, index)
+    if batch.alone:  # not always after a split
+        batch.alone -= 1
+        batch.awaited += 1
+        delivery._awaited = True
+    delivery.on_cancelled()
 
 
 # The tasks of async callbacks that are still running; the event loop has only weak references.
@@ -509,6 +565,11 @@ class _Part:
             self._awaited = True
             self.batch.on_awaited(self.count)
 
+    def on_abandoned(self) -> None:
+        if self._awaited:
+            self._awaited = False
+            self.batch.on_abandoned(self.count)
+
     def pieces(self) -> tuple[_Part, ...]:
         """The corresponding parts of the halves if the batch was split; otherwise empty."""
         if self.batch.halves is not None and not self._pieces:
@@ -577,6 +638,34 @@ class ManyDelivery:
             index -= part.count
         return None
 
+    def on_overdue(self) -> None:
+        """The program has been told that the call has timed out."""
+        for part in self._unsplit_parts():
+            part.batch.on_overdue(part.first, part.count)
+
+    def _on_cancelled(self) -> None:
+        """As for a ``Delivery``."""
+        for part in self._unsplit_parts():
+            part.on_abandoned()
+        if_timed_out(self._on_timed_out)
+
+    def _on_timed_out(self) -> None:
+        for part in self._unsplit_parts():
+            part.on_awaited()
+        self.on_overdue()
+
+    def _unsplit_parts(self) -> list[_Part]:
+        """The parts, with their pieces in place of those whose batches were split."""
+        found: list[_Part] = []
+        parts = list(self._parts)
+        while parts:
+            part = parts.pop()
+            if pieces := part.pieces():
+                parts.extend(pieces)
+            else:
+                found.append(part)
+        return found
+
     def __await__(self) -> Generator[object, None, SendResult]:
         return self._wait().__await__()
 
@@ -594,6 +683,7 @@ class ManyDelivery:
             try:
                 result = await batch.outcome()
             except asyncio.CancelledError:
+                self._on_cancelled()
                 raise
             except Exception as caught:
                 error = error or caught
@@ -607,6 +697,8 @@ class ManyDelivery:
             one = batch.metadata(first, result)
             ranges.append(OffsetRange(one.topic, one.partition, one.offset, count, one.timestamp))
         if error is not None:
+            for part in self._unsplit_parts():  # another task's wait may have been cancelled
+                part.on_awaited()
             if ranges:
                 error.add_note(
                     f"{sum(r.count for r in ranges)} other records of the call were acknowledged"
@@ -617,11 +709,8 @@ class ManyDelivery:
 
 def failed_parts(delivery: ManyDelivery) -> list[tuple[ProducerBatch, int, int]]:
     """The failed records of a delivery that is done: batch, first index and count."""
-    failed: list[tuple[ProducerBatch, int, int]] = []
-    parts = list(delivery._parts)
-    while parts:
-        part = parts.pop()
-        parts.extend(part.pieces())
-        if part.batch.error is not None:
-            failed.append((part.batch, part.first, part.count))
-    return failed
+    return [
+        (part.batch, part.first, part.count)
+        for part in delivery._unsplit_parts()
+        if part.batch.error is not None
+    ]

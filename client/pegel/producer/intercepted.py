@@ -8,6 +8,7 @@ from itertools import repeat
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
 from pegel.config import ProducerOptions
+from pegel.errors import BufferFullError
 from pegel.producer.batch import Delivery, ManyDelivery, OnDelivery
 from pegel.producer.checks import as_column, check_columns
 from pegel.producer.interceptors import Intercepted, Interceptors, ProducerInterceptor
@@ -120,6 +121,9 @@ class InterceptedProducer(Producer[K, V]):
             for one in row.tell():
                 assert isinstance(one, Intercepted)
                 one.refused(error)
+            if isinstance(error, BufferFullError):
+                for _, part in row.parts:
+                    part.on_overdue()
             raise
         for _, part in row.parts:
             delivery.extend(part)

@@ -13,7 +13,7 @@ from collections.abc import (
     Mapping,
     Sequence,
 )
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from contextvars import copy_context
 from functools import partial
 from math import inf
@@ -22,12 +22,18 @@ from types import TracebackType
 from typing import Any, Generic
 
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.ending import SHORT_WAIT, explained_wait, is_hurried, leave_block
+from pegel.cluster.ending import closing, current_ending, leave_block
 from pegel.cluster.metadata import Metadata
 from pegel.cluster.network.pool import other_loop
 from pegel.config import ProducerOptions
 from pegel.consumer.consumer import Consumer
-from pegel.errors import ClosedError, PegelError, RequestTimeoutError, TransactionError
+from pegel.errors import (
+    BufferFullError,
+    ClosedError,
+    PegelError,
+    RequestTimeoutError,
+    TransactionError,
+)
 from pegel.producer import unclosed
 from pegel.producer.accumulator import BufferMemory
 from pegel.producer.acknowledgement import acknowledged, acknowledged_within
@@ -50,6 +56,7 @@ from pegel.producer.checks import (
     record_size,
     record_sizes,
 )
+from pegel.producer.closing import close_sender
 from pegel.producer.columns import Columns
 from pegel.producer.lookups import Lookups
 from pegel.producer.row import Row
@@ -57,13 +64,10 @@ from pegel.producer.sender import Sender
 from pegel.producer.serializers import Serializers
 from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
-from pegel.runtime.caller import is_caller_failing
+from pegel.runtime.caller import if_timed_out
 from pegel.runtime.deprecation import deprecated, deprecated_plumbing
 from pegel.runtime.plurals import span
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
-
-# Seconds for which closing waits after an exception, and for the abort of an open transaction.
-_HURRIED_CLOSE = 2 * SHORT_WAIT
 
 
 @deprecated_plumbing(
@@ -430,7 +434,11 @@ class Producer(Generic[K, V]):
                 groups = await self._appender.by_keys(records.keys, count)
             parts = [(target, chosen, delivery) for target, chosen in groups.items()]
             check_goes_on = partial(self._check_goes_on, transaction)
-            await self._appender.put_parts(topic, count, records, parts, ends, check_goes_on)
+            try:
+                await self._appender.put_parts(topic, count, records, parts, ends, check_goes_on)
+            except BufferFullError:
+                delivery.on_overdue()
+                raise
         if self._sender.is_kept_waiting:
             await asyncio.sleep(0)
         return delivery
@@ -615,12 +623,26 @@ class Producer(Generic[K, V]):
         self._check_loop()
         try:
             async with asyncio.timeout(timeout):
-                await self._sender.flush()
+                await self._flush()
         except TimeoutError:
             raise RequestTimeoutError(
                 f"not everything was acknowledged in {span(timeout or 0)}"
             ) from None
         self._raise_lost()
+
+    async def _flush(self) -> None:
+        """Wait for the records; after a timeout, the program knows that they are late."""
+        waiting = [(batch, len(batch)) for batch in self._sender.unfinished()]
+
+        def on_timed_out() -> None:
+            for batch, count in waiting:
+                batch.on_overdue(0, count)
+
+        try:
+            await self._sender.flush()
+        except asyncio.CancelledError:
+            if_timed_out(on_timed_out)
+            raise
 
     async def close(self, timeout: float | None = None) -> None:
         """Wait until every record has been acknowledged or has failed, and stop.
@@ -629,60 +651,38 @@ class Producer(Generic[K, V]):
 
         Args:
             timeout: seconds after which the remaining records fail. The default is the producer's
-                ``delivery_timeout``, or 10 while an exception is being handled.
+                ``delivery_timeout``, but only 5 seconds without an acknowledgement while an
+                exception is being handled, or if calls have timed out for all of these records.
 
         Raises:
-            PegelError: as ``flush``.
+            PegelError: as ``flush``. If another exception is propagating, this one is only logged.
         """
-        if self._closed:
-            return
-        if timeout is None:
-            timeout = _HURRIED_CLOSE if is_hurried() else self._sender.longest_wait
-        self._is_done = not is_caller_failing()
+        if not self._closed:
+            with closing("the producer", timeout):
+                await self._close(with_client=False)
+
+    async def _close_with_client(self) -> None:
+        """Close a producer that may have been forgotten, or that another task is closing."""
+        if unclosed.is_open(self._sender):
+            await self._close(with_client=True)
+
+    async def _close(self, *, with_client: bool) -> None:
+        self._is_done = not current_ending().has_exception
         try:
-            with explained_wait(partial(unclosed.describe_backlog, self._sender), timeout):
-                async with asyncio.timeout(timeout):
-                    await self._deliver_rest()
-        except TimeoutError:
-            pass  # reported by the errors of the records themselves
-        except asyncio.CancelledError:
-            unclosed.give_up(self._sender)
-            raise
+            await close_sender(self._sender, self._deliver_rest, with_client=with_client)
         finally:
             self._closed = True
-            self._sender.close()
             unclosed.forget(self._sender)
-        self._raise_lost()
+            if self._transactor is not None:
+                self._transactor.on_closed()
 
     async def _deliver_rest(self) -> None:
         if self._finish_arriving is not None:
             await self._finish_arriving()
         self._closed = True
         self._sender.reservations.end_all()
-        if self._transactor is not None:
-            await self._transactor.close(_HURRIED_CLOSE)
-        await self._sender.flush()
-
-    async def _close_with_client(self) -> None:
-        """Close a producer that may have been forgotten. Until then, callbacks can still send."""
-        if self._closed:
-            return
-        in_a_hurry = is_hurried()
-        deadline = self._loop.time() + (SHORT_WAIT if in_a_hurry else self._sender.longest_wait)
-        try:
-            await unclosed.drain(self._sender, deadline - self._loop.time())
-        except asyncio.CancelledError:
-            await self._abandon()
-            raise
-        if in_a_hurry and unclosed.left(self._sender):
-            await self._abandon()
-        await self.close(None if in_a_hurry else max(0.0, deadline - self._loop.time()))
-
-    async def _abandon(self) -> None:
-        """Close at once, and log the undelivered records instead of raising their error."""
-        unclosed.give_up(self._sender)
-        with suppress(PegelError):
-            await self.close(timeout=0)
+        if self._transactor is None or await self._transactor.close():
+            await self._sender.flush()
 
     # Transactions
 

@@ -39,6 +39,7 @@ class Row:
     """
 
     __slots__ = (
+        "_awaited",
         "_taken",
         "callbacks",
         "ends",
@@ -73,6 +74,8 @@ class Row:
         self.error: PegelError | None = None
         self.loss: Loss | None = None
         self._taken = asyncio.Event()
+        # By index: a record counts once, however often the program waits for it.
+        self._awaited: dict[int, Delivery] = {}
 
     def __len__(self) -> int:
         return len(self.values)
@@ -191,8 +194,9 @@ class Row:
     async def outcome(self, index: int) -> RecordMetadata:
         """Where the record was written. Raises PegelError: why it was not."""
         await Forwarded(self._taken.wait())
-        delivery = self.delivery(index)
+        delivery = self._awaited.get(index) or self.delivery(index)
         if delivery is not None:
+            self._awaited[index] = delivery
             return await delivery
         assert self.error is not None
         if self.loss is not None:

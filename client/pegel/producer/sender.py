@@ -136,6 +136,7 @@ class Sender:
         # Why there is no producer id yet; errors of a partition are kept in its queue.
         self.last_error: PegelError | None = None
         self.losses = Losses()
+        self.acknowledged = 0  # records
         # How many records are on their way here from another thread.
         self.arriving: Callable[[], int] = lambda: 0
         cluster.metadata.listen(self._on_metadata)
@@ -247,6 +248,24 @@ class Sender:
         finally:
             self._flushing -= 1
 
+    def unfinished(self) -> list[ProducerBatch]:
+        """The batches that have neither been acknowledged nor failed."""
+        return [
+            batch
+            for queue in list(self._active)  # another thread asks when the process exits
+            for batch in (*queue.in_flight, *queue.pending)
+            if not batch.done
+        ]
+
+    def left(self) -> int:
+        """How many records they have, with those that another thread has handed over."""
+        return sum(map(len, self.unfinished())) + self.arriving()
+
+    def waits_for_brokers(self) -> bool:
+        """Whether a response or a connection is outstanding, or records wait for a retry."""
+        is_asking = any(broker.silent_since < inf for broker in self._brokers.values())
+        return is_asking or bool(self.obstacle())
+
     def is_throttled(self) -> bool:
         """Whether a broker is throttling this client because it exceeds its quota."""
         return any(broker.not_before > self._now() for broker in self._brokers.values())
@@ -269,8 +288,8 @@ class Sender:
     def belongs_to(self, cluster: Cluster) -> bool:
         return self._cluster is cluster
 
-    def close(self) -> None:
-        """Fail all remaining batches and stop."""
+    def close(self, reason: PegelError | None = None) -> None:
+        """Fail all remaining batches, by default with a ``ClosedError``, and stop."""
         if self._closed:
             return
         self._closed = True
@@ -280,7 +299,7 @@ class Sender:
                 handle.cancel()
         if self._initializing is not None:
             self._initializing.cancel()
-        error = ClosedError("the producer was closed before the record was acknowledged")
+        error = reason or ClosedError("the producer was closed before the record was acknowledged")
         self.memory.fail(error)
         for queue in self._active:
             for batch in (*queue.in_flight, *queue.pending):
@@ -602,6 +621,7 @@ class Sender:
     def _succeed(self, batch: ProducerBatch, result: BatchResult) -> None:
         if not batch.done:
             age = self._now() - batch.created
+            self.acknowledged += len(batch)
             self._stats.on_acknowledged(len(batch), batch.size, age)
             # Wake the calls that wait for memory first, or the next records of this batch's callers
             # would overtake them.
@@ -615,11 +635,9 @@ class Sender:
             if self._gate is not None:
                 in_doubt = batch.sequence != NO_SEQUENCE and not refused
                 self._gate.on_lost(error, in_doubt=in_doubt)
-            if batch.unawaited:
-                batch.loss = self.losses.add(error, batch.unawaited)
             self._stats.on_failed(len(batch), error)
             self.memory.release(batch.size)  # first, as in ``_succeed``
-            batch.fail(error)
+            batch.fail(error, self.losses)
 
     # -- metadata and timers
 

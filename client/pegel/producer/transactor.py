@@ -7,11 +7,13 @@ import logging
 import weakref
 from collections.abc import Coroutine, Mapping
 from contextlib import suppress
+from math import inf
 from typing import Any
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator, Kind
-from pegel.cluster.ending import is_hurried
+from pegel.cluster.ending import ClosingWait, current_ending
+from pegel.cluster.patience import SHORT_WAIT, Cause, Ending
 from pegel.cluster.request_splitting import in_portions
 from pegel.config import ProducerOptions
 from pegel.consumer.classic_heartbeats import Identity
@@ -19,7 +21,8 @@ from pegel.consumer.consumer import Consumer
 from pegel.consumer.in_transaction import InTransaction
 from pegel.consumer.offsets import check_commit, commit_error
 from pegel.consumer.topic_ids import TopicIds, add_ids, add_names
-from pegel.errors import PegelError, TransactionAbortedError, UnsupportedVersionError
+from pegel.errors import ClosedError, PegelError, TransactionAbortedError, UnsupportedVersionError
+from pegel.producer.closing import OWN_CLOSE_WAIT
 from pegel.producer.fencing import explain_fencing, took_too_long
 from pegel.producer.sender import Sender
 from pegel.producer.transactions import (
@@ -46,6 +49,7 @@ from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitRequestTopic,
     TxnOffsetCommitResponse,
 )
+from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import shielded
 from pegel.types import CommittedOffset, TopicPartition
 
@@ -54,6 +58,8 @@ _log = logging.getLogger("pegel.producer")
 _FEATURE = "transaction.version"
 # Later versions of AddPartitionsToTxn are for brokers only.
 _CLIENTS_JOIN = 3
+# Seconds between two checks of whether the transaction's consumer has been stopped.
+_LOOK_FOR_STOP = 0.25
 
 
 class Transactor:
@@ -75,6 +81,9 @@ class Transactor:
         self._turn = asyncio.Lock()  # one request at a time
         self._joining: asyncio.Task[None] | None = None
         self._ending: asyncio.Task[None] | None = None
+        self._watching: asyncio.Task[None] | None = None
+        self._request_limit: asyncio.Timeout | None = None  # of the request that is under way
+        self._has_given_up = False
         self._reads: InTransaction | None = None
         self._began_at = 0.0
         self._explaining = False
@@ -196,6 +205,7 @@ class Transactor:
             try:
                 self._reads = await consumer._take_part(self._cluster)
                 self._last_consumer = weakref.ref(consumer)
+                self._watching = self._loop.create_task(self._watch_for_stop(consumer))
             except BaseException:
                 await self.abort()
                 raise
@@ -222,22 +232,66 @@ class Transactor:
         self._core.abort()
         await self._to_its_end(self._abort())
 
-    async def close(self, abort_timeout: float) -> None:
+    async def close(self) -> bool:
         """Wait for a commit, or abort an open transaction; if that fails, nobody will commit it.
 
-        Raises:
-            TimeoutError: the abort takes more than ``abort_timeout`` seconds.
+        Returns False if the abort takes too long.
         """
         await self.rest()
         if self._core.phase is Phase.OPEN:
-            if not is_hurried():
+            if current_ending().cause is Cause.FINISHED:
                 _log.warning(
                     "the producer was closed in an open transaction, which is aborted; call "
                     "commit_transaction() first to keep its records"
                 )
-            with suppress(PegelError):
-                async with asyncio.timeout(abort_timeout):
-                    await self.abort()
+            try:
+                with suppress(PegelError):
+                    async with asyncio.timeout(OWN_CLOSE_WAIT):
+                        await self.abort()
+            except TimeoutError:
+                return False
+        return True
+
+    def on_closed(self) -> None:
+        """Closing waits no longer, so neither does a task that is still in a transaction."""
+        if not self.is_ended:
+            self._give_up(ClosedError, "the producer was closed")
+
+    async def _watch_for_stop(self, consumer: Consumer[Any, Any]) -> None:
+        """Let a stopped program end in an outage; the records that it has read are read again."""
+        while not consumer.stopped:  # noqa: ASYNC110  # ``stop`` may be called in a signal handler
+            await asyncio.sleep(_LOOK_FOR_STOP)
+
+        def progress() -> tuple[int, float]:
+            sender = self.sender
+            waits = self._turn.locked() or sender.waits_for_brokers()
+            return sender.acknowledged, 0.0 if waits and not sender.is_throttled() else now()
+
+        now = self._loop.time
+        wait = ClosingWait(Ending(), inf, progress=progress, is_counted_on=lambda: False)
+        await wait.until(self._loop.create_future())
+        why = f"its consumer was stopped, and brokers confirmed nothing for {span(SHORT_WAIT)}"
+        self._give_up(PegelError, why)
+
+    def _give_up(self, kind: type[PegelError], why: str) -> None:
+        """End all waits for the transaction, and with them this producer."""
+        error = kind(
+            f"the transaction of {self.transactional_id!r} is left unfinished, because {why}; "
+            "unless its commit has arrived, the coordinator will abort it",
+            retriable=False,
+        )
+        self._has_given_up = True
+        if self._core.over is None:
+            self._core.give_up(error)
+        self.sender.close(error)
+        self._end_watch()
+        if self._request_limit is not None and not self._request_limit.expired():
+            self._request_limit.reschedule(self._loop.time())
+
+    def _end_watch(self) -> None:
+        if self._watching is not None:
+            self._watching.cancel()
+            self._watching = None
 
     async def rest(self) -> None:
         """Return when no transaction is being committed or aborted.
@@ -277,7 +331,8 @@ class Transactor:
         if core.over is not None and self._reads is not None:
             # A response may have been lost and the transaction committed: the group's offsets will
             # tell.
-            await self._reads.find_out(self._cluster.options.request_timeout)
+            if not self._has_given_up:
+                await self._reads.find_out(self._cluster.options.request_timeout)
             self._reads = None
         self._release(committed=True)
 
@@ -290,6 +345,7 @@ class Transactor:
 
     def _release(self, *, committed: bool = False) -> None:
         self.sender.losses.take()  # the caller gets one error for the whole transaction
+        self._end_watch()
         self._began_at = 0.0
         reads, self._reads = self._reads, None
         if reads is not None:
@@ -307,12 +363,17 @@ class Transactor:
                 if isinstance(step, Wait):
                     break
                 try:
-                    await self._do(step)
+                    async with asyncio.timeout(None) as self._request_limit:
+                        await self._do(step)
+                except TimeoutError:
+                    break
                 except PegelError as error:
                     if isinstance(step, End):
                         self._core.on_end_unknown(error)
                     else:
                         self._core.fail(error)
+                finally:
+                    self._request_limit = None
             await self._explain()
 
     async def _do(self, step: Initialize | Join | JoinGroup | CommitOffsets | End) -> None:

@@ -4,39 +4,29 @@ from __future__ import annotations
 
 import asyncio
 import atexit
-import logging
 import os
 import sys
 import threading
 import warnings
 import weakref
-from collections.abc import Iterable
+from collections.abc import Callable
 from concurrent.futures import CancelledError
-from contextlib import suppress
-from functools import cache, partial
+from contextlib import ExitStack, suppress
+from functools import cache
 from typing import TYPE_CHECKING
 
-from pegel.cluster.ending import (
-    SHORT_WAIT,
-    explained_wait,
-    is_exit_hurried,
-    is_hurried,
-    raise_first,
-    with_notes,
-)
+from pegel.cluster.ending import cause_of, raise_first
+from pegel.cluster.patience import SHORT_WAIT, Cause, Ending
+from pegel.producer.closing import close_sender, flush_all, log_losses, wait_for_records
 from pegel.runtime.plurals import counted
 
 if TYPE_CHECKING:
     from pegel.cluster.cluster import Cluster
-    from pegel.producer.accumulator import PartitionQueue
     from pegel.producer.sender import Sender
 
-_log = logging.getLogger("pegel.producer")
 # Seconds without any acknowledgement after which the end of the process gives up. It does not wait
 # for the delivery timeout, because a forgotten producer often outlives its cluster.
 EXIT_TIMEOUT = 30.0
-_LOOK_EVERY = 0.1
-_MOMENT = 0.001
 # Finalizers of multiprocessing with a lower priority run later; its own have -100 and more.
 _AFTER_OTHERS = -1000
 
@@ -47,6 +37,9 @@ _open: weakref.WeakKeyDictionary[Sender, tuple[asyncio.AbstractEventLoop, int]] 
 _reported: weakref.WeakSet[Sender] = weakref.WeakSet()
 # Their producers were garbage-collected; the event loop keeps those alive that have work to do.
 _dropped: weakref.WeakSet[Sender] = weakref.WeakSet()
+# What the synchronous client does at exit: once the records are flushed, and last in any case.
+after_exit_flush: list[Callable[[], None]] = []
+exit_clean_ups: list[Callable[[], None]] = []
 
 
 def _after_fork() -> None:
@@ -84,9 +77,9 @@ def _at_end_of_child() -> None:
     def after_the_others() -> None:
         while threads := others():
             threads[0].join()
-        at_exit()
+        flush_or_report()
 
-    at_exit()
+    flush_or_report()
     if others():
         threading.Thread(target=after_the_others, name="pegel-exit", daemon=False).start()
 
@@ -95,84 +88,34 @@ def forget(sender: Sender) -> None:
     _open.pop(sender, None)
 
 
-def unacknowledged(queues: Iterable[PartitionQueue]) -> int:
-    """Records that have neither been acknowledged nor failed."""
-    return sum(
-        len(batch)
-        for queue in queues
-        for batch in (*queue.pending, *queue.in_flight)
-        if not batch.done
-    )
-
-
-def left(sender: Sender) -> int:
-    """The same for a whole producer, with the records that another thread has handed over."""
-    return unacknowledged(sender.queues.values()) + sender.arriving()
-
-
-def describe_backlog(sender: Sender) -> str:
-    """What a producer that is being closed waits for, and why."""
-    quota = "this client is above its quota" if sender.is_throttled() else ""
-    why = sender.obstacle() or quota or "the brokers are slow to respond"
-    return f"the acknowledgement of {counted(left(sender), 'record')}: {why}"
-
-
-async def _flush(sender: Sender) -> None:
-    """Also what another thread has handed over, and the producer has not put into batches yet.
-
-    And what callbacks send while they are told of the last records.
-    """
-    while True:
-        await sender.flush()
-        await asyncio.sleep(_MOMENT if sender.arriving() else 0)
-        if not left(sender):
-            return
-
-
-async def drain(sender: Sender, timeout: float) -> None:
-    """Wait for the records of a producer that still accepts more, for at most ``timeout`` seconds.
-
-    Records that are sent meanwhile get only a short wait, as their sender may never stop.
-    """
-    with suppress(TimeoutError), explained_wait(partial(describe_backlog, sender), timeout):
-        async with asyncio.timeout(timeout):
-            await sender.flush()
-            async with asyncio.timeout(SHORT_WAIT):
-                await _flush(sender)
+def is_open(sender: Sender) -> bool:
+    return sender in _open
 
 
 async def close_dropped(cluster: Cluster) -> None:
-    """Close the client's producers that were garbage-collected, as ``Producer.close`` would."""
-    in_a_hurry = is_hurried()
-    dropped = [sender for sender in list(_dropped) if sender.belongs_to(cluster)]
-    try:
-        await asyncio.gather(
-            *(drain(one, SHORT_WAIT if in_a_hurry else one.longest_wait) for one in dropped)
-        )
-    except asyncio.CancelledError:
-        in_a_hurry = True
-        raise
-    finally:
-        for sender in dropped:
-            if in_a_hurry:
-                give_up(sender)
-            sender.close()
+    """Close the client's producers that were garbage-collected."""
+
+    async def close(sender: Sender) -> None:
+        try:
+            await close_sender(sender, sender.flush, with_client=True)
+        finally:
             forget(sender)
-    if not in_a_hurry:
-        raise_first(sender.losses.take() for sender in dropped)
+
+    dropped = [sender for sender in list(_dropped) if sender.belongs_to(cluster)]
+    raise_first(await asyncio.gather(*map(close, dropped), return_exceptions=True))
 
 
-def give_up(sender: Sender) -> None:
-    """Log the records that have failed or still wait, since nobody will ask for their errors."""
-    if (error := sender.losses.take()) is not None:
-        _log.error("%s", with_notes(error))
-    if (count := left(sender)) and sender not in _reported:
+def _report(sender: Sender) -> None:
+    """Log what a producer loses because its event loop has ended."""
+    if sender in _reported:
+        return
+    if sender.left():
         _reported.add(sender)
-        _log.error(
-            "%s not acknowledged when the event loop ended, and maybe lost: await them, or close "
-            "the producer (and the client) before",
-            counted(count, "record"),
-        )
+    log_losses(
+        sender,
+        "the event loop ended, and maybe lost: await them, or close the producer (and the client) "
+        "before",
+    )
 
 
 def on_lost(sender: Sender) -> None:
@@ -181,7 +124,7 @@ def on_lost(sender: Sender) -> None:
     if loop is None or process != os.getpid():
         return
     _dropped.add(sender)
-    count = left(sender)
+    count = sender.left()
     warnings.warn(
         f"a producer was not closed, with {counted(count, 'record')} not acknowledged: "
         "use `with`, or close()",
@@ -189,25 +132,15 @@ def on_lost(sender: Sender) -> None:
         stacklevel=3,
     )
     if loop.is_closed():
-        give_up(sender)
+        _report(sender)
 
 
-async def _flush_while_acknowledged(sender: Sender) -> None:
-    """At the end of the process: wait for the records for as long as brokers accept some."""
-    now = asyncio.get_running_loop().time
-    limit = min(SHORT_WAIT, EXIT_TIMEOUT) if is_exit_hurried() else sender.longest_wait
-    deadline = now() + limit
-    flushing = asyncio.ensure_future(_flush(sender))
-    fewest, progress_at = left(sender), now()
-    try:
-        with explained_wait(partial(describe_backlog, sender), limit):
-            while not flushing.done() and now() < min(deadline, progress_at + EXIT_TIMEOUT):
-                await asyncio.wait([flushing], timeout=_LOOK_EVERY)
-                # A daemon thread that goes on sending must not keep the process alive.
-                if (count := left(sender)) < fewest or sender.is_throttled():
-                    fewest, progress_at = min(fewest, count), now()
-    finally:
-        flushing.cancel()
+def _ending_of_process() -> Ending:
+    """An exception that nothing has caught limits the whole wait, as an interruption does."""
+    is_interactive = hasattr(sys, "ps1")
+    if is_interactive or cause_of(getattr(sys, "last_value", None)) is Cause.FINISHED:
+        return Ending(silence_max=EXIT_TIMEOUT)
+    return Ending(Cause.INTERRUPTED, silence_max=EXIT_TIMEOUT)
 
 
 def _of_this_process() -> list[tuple[Sender, asyncio.AbstractEventLoop]]:
@@ -221,16 +154,15 @@ def _of_this_process() -> list[tuple[Sender, asyncio.AbstractEventLoop]]:
 
 async def flush_open() -> None:
     """Before the running event loop ends: give producers that nobody closed time to finish."""
-    loop = asyncio.get_running_loop()
-    waiting = [sender for sender, its in _of_this_process() if its is loop and left(sender)]
-    await asyncio.gather(*map(_flush_while_acknowledged, waiting))
+    loop, ending = asyncio.get_running_loop(), _ending_of_process()
+    waiting = [sender for sender, its in _of_this_process() if its is loop and sender.left()]
+    await asyncio.gather(*(wait_for_records(one, ending).until(flush_all(one)) for one in waiting))
 
 
-@atexit.register
-def at_exit() -> None:
+def flush_or_report() -> None:
     """Flush producers that have their own thread (the synchronous client); report what is lost."""
     producers = _of_this_process()
-    loops = {loop for sender, loop in producers if loop.is_running() and left(sender)}
+    loops = {loop for sender, loop in producers if loop.is_running() and sender.left()}
     flushing = {asyncio.run_coroutine_threadsafe(flush_open(), loop) for loop in loops}
     # The limit matters only if an event loop is blocked, or stops.
     limit = max((sender.longest_wait for sender, _ in producers), default=0.0) + SHORT_WAIT
@@ -240,4 +172,16 @@ def at_exit() -> None:
                 done.result(min(limit, threading.TIMEOUT_MAX))
     finally:  # also after Ctrl-C
         for sender, _ in producers:
-            give_up(sender)
+            _report(sender)
+
+
+@atexit.register
+def _at_exit() -> None:
+    """Records come first, because a commit must not get ahead of the results of its records."""
+    with ExitStack() as last_first:  # also after Ctrl-C
+        last_first.callback(flush_or_report)  # reports what was sent during the other steps
+        for clean_up in exit_clean_ups:
+            last_first.callback(clean_up)
+        flush_or_report()
+        for step in after_exit_flush:
+            step()

@@ -1,4 +1,4 @@
-"""Identifies the thread or task that is calling the client, and whether that caller is failing.
+"""Identifies the thread or task that is calling the client, and what has become of it.
 
 The synchronous client's event loop runs each call in a task of its own, so there the current task
 does not identify the caller.
@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial
@@ -19,15 +19,8 @@ Caller = threading.Thread | asyncio.Task[object] | None
 
 # The thread that called the synchronous client.
 calling_thread: ContextVar[threading.Thread | None] = ContextVar("calling_thread", default=None)
-# Whether that thread is handling an exception.
-caller_fails: ContextVar[bool] = ContextVar("caller_fails", default=False)
 # For each task that acts for another caller, that caller.
 _principals: dict[Caller, Caller] = {}
-
-
-def is_caller_failing() -> bool:
-    """Whether the call comes from clean-up code that runs because of an exception."""
-    return caller_fails.get() or sys.exception() is not None
 
 
 def current_caller() -> Caller:
@@ -61,10 +54,24 @@ def has_failed(caller: Caller) -> bool:
 
 def has_finished(reader: Caller) -> bool:
     """Whether a reader is known to have done its work, now that the current caller cleans up."""
-    if is_caller_failing() or has_failed(reader):
+    if has_failed(reader):
         return False
     has_returned = isinstance(reader, asyncio.Task) and reader.done()
     return has_returned or reader in (None, current_caller())
+
+
+def if_timed_out(callback: Callable[[], None]) -> None:
+    """While a cancellation is being handled: call ``callback`` soon if a timeout has caused it.
+
+    A timeout withdraws its cancellation when the program gets the ``TimeoutError``.
+    """
+    task = calling_task()
+
+    def check() -> None:
+        if task is not None and not task.cancelling():
+            callback()
+
+    asyncio.get_running_loop().call_soon(check)
 
 
 def calling_task() -> asyncio.Task[object] | None:

@@ -30,6 +30,7 @@ from pegel.consumer.hooks import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer
+from pegel.runtime.arguments import check_number
 from pegel.runtime.sigterm import SIGTERM
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls
@@ -76,20 +77,26 @@ class Client:
             return
         self._portal.call_last(self._inner.__aexit__(kind, error, traceback))
 
-    def close(self) -> None:
+    def close(self, timeout: float | None = None) -> None:
         """Close the client's producers, consumers and queues, and then all connections.
 
         Waits for buffered records and commits, as ``Producer.close`` and ``Consumer.close`` do.
-        While an exception is being handled, it waits about 5 seconds, and logs what is left.
         Members leave their groups. Each lock that this client still holds passes to the next
         waiter.
 
+        Args:
+            timeout: seconds for all of that, except for the time that ``on_revoked`` takes.
+
         Raises:
-            PegelError: a record or a commit has failed, and no other call has reported that.
+            PegelError: a record or a commit has failed, and no other call has reported that. If
+                another exception is propagating, this one is only logged.
+            TypeError, ValueError: an invalid ``timeout``.
         """
+        if timeout is not None:  # here too, because the thread ends even after an error
+            check_number("timeout", timeout)
         if self._portal.foreign:
             return
-        self._portal.call_last(self._inner.close())
+        self._portal.call_last(self._inner.close(timeout))
 
     def create_topic(
         self,

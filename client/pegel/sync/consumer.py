@@ -49,7 +49,7 @@ class Consumer(ABC, Generic[K, V]):
         traceback: TracebackType | None,
     ) -> None:
         if not self._portal.foreign:  # in a fork's child, the block is still the parent's
-            self._portal.call(self._inner.__aexit__(kind, error, traceback))
+            self._portal.call_closing(self._inner.__aexit__(kind, error, traceback))
 
     def start(self) -> None:
         """Look up the topics and join the group. Fetching starts when records are first awaited.
@@ -65,7 +65,9 @@ class Consumer(ABC, Generic[K, V]):
         """End all loops over this consumer at their next step; safe in any thread or signal.
 
         A loop finishes its current record or batch, which is committed when the consumer is closed.
-        A loop that is waiting for records ends at once, and ``next_batch`` returns ``None``.
+        A loop that is waiting for records ends at once, and ``next_batch`` returns ``None``. From
+        now on, the last commit, or a transaction of this consumer, fails if brokers confirm nothing
+        for 5 seconds.
         """
         self._inner.stop()
 
@@ -82,12 +84,12 @@ class Consumer(ABC, Generic[K, V]):
 
         Args:
             timeout: seconds to wait for the coordinator; a commit that fails is then only logged.
-                By default, the last commit may take the client's ``request_timeout``. While an
-                exception is being handled, the default is 5.
+                By default, the last commit may take the client's ``request_timeout``, but only 5
+                seconds after ``stop``, a commit's timeout or an exception.
 
         Raises:
             PegelError: what has been processed could not be committed. If the reason is a
-                rebalance, that is only logged.
+                rebalance, or another exception is propagating, that is only logged.
         """
         return self._portal.call(self._inner.close(timeout))
 

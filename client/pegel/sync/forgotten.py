@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import atexit
 import weakref
 from contextlib import suppress
 from typing import Any
@@ -32,11 +31,12 @@ class ConsumerWatch:
             self._portal.soon(self._consumer._on_dropped)
 
 
-@atexit.register
 def _commit_at_exit() -> None:
     """At the end of the process, commit what unclosed consumers have processed."""
-    unclosed.at_exit()  # the results of those records come first
     for consumer, portal in list(_consumers.items()):
         if consumer.has_group:
             with suppress(ClosedError):  # The client is closed, or belongs to a parent process.
                 portal.call(consumer._commit_at_exit())
+
+
+unclosed.after_exit_flush.append(_commit_at_exit)

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import _thread
 import asyncio
-import atexit
 import logging
 import os
-import sys
 import threading
 import weakref
 from abc import ABC, abstractmethod
@@ -27,12 +25,12 @@ from typing import Any, Generic, TypeVar
 
 import uvloop
 
-from pegel.cluster.ending import hurried, is_hurried
+from pegel.cluster.ending import callers_ending, current_ending
 from pegel.cluster.network.pool import forked
 from pegel.consumer.hooks import Hook
 from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.producer import unclosed
-from pegel.runtime.caller import caller_fails, calling_thread
+from pegel.runtime.caller import calling_thread
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import refuse
 from pegel.types import TopicPartition
@@ -53,14 +51,17 @@ _callers_inbox: ContextVar[_Inbox | None] = ContextVar("callers_inbox", default=
 _portals: weakref.WeakSet[Portal] = weakref.WeakSet()
 
 
-@atexit.register
 def _end_threads() -> None:
     """End the threads at exit, because uvloop crashes if it wakes after the interpreter ends."""
-    try:
-        unclosed.at_exit()  # needs the threads, and is registered earlier, so it would run later
-    finally:  # also after Ctrl-C
-        for portal in list(_portals):
-            portal.end_thread()
+    for portal in list(_portals):
+        portal.end_thread()
+
+
+unclosed.exit_clean_ups.append(_end_threads)
+
+
+class ClientClosedError(ClosedError):
+    """The call found the client closed. Records that closing gives up have the base class."""
 
 
 class _HookExitError(BaseException):
@@ -178,8 +179,7 @@ class Portal(Caller):
             raise
         context = copy_context()
         context.run(calling_thread.set, threading.current_thread())
-        context.run(caller_fails.set, sys.exception() is not None)
-        context.run(hurried.set, is_hurried())
+        context.run(callers_ending.set, current_ending())
         if not self.has_thread and threading.current_thread() is threading.main_thread():
             try:
                 return context.run(self._loop.run_until_complete, work)
@@ -192,7 +192,7 @@ class Portal(Caller):
                 self._loop.call_soon_threadsafe(call.start, context=context)
             except RuntimeError:  # the loop was closed since the check
                 work.close()
-                raise ClosedError("the client is closed") from None
+                raise ClientClosedError("the client is closed") from None
             while (callback := self._wait(call.inbox)) is not None:
                 callback()
         except BaseException:
@@ -202,20 +202,21 @@ class Portal(Caller):
             assert call.task is not None
             return call.task.result()
         except asyncio.CancelledError:
-            raise ClosedError(_CLOSED_MEANWHILE) from None
+            raise ClientClosedError(_CLOSED_MEANWHILE) from None
         except _HookExitError as error:
             raise error.cause from None
         finally:
             del call  # otherwise an error would refer to itself, through its traceback
 
+    def call_closing(self, closing: Coroutine[Any, Any, None]) -> None:
+        """Run ``closing``, which has nothing left to do if the client has been closed."""
+        with suppress(ClientClosedError):
+            self.call(closing)
+
     def call_last(self, closing: Coroutine[Any, Any, None]) -> None:
         """Close the client with ``closing``, unless it is closed already, and stop the thread."""
         try:
-            self.call(closing)
-        except ClosedError as error:
-            # Records that closing has given up on fail with this type of error too.
-            if not self._closed and error.args != (_CLOSED_MEANWHILE,):
-                raise
+            self.call_closing(closing)
         finally:
             self.stop()
 
@@ -228,7 +229,9 @@ class Portal(Caller):
             except Empty:
                 pass
             if not is_served:
-                raise forked(self._process) if self.foreign else ClosedError(_CLOSED_MEANWHILE)
+                raise (
+                    forked(self._process) if self.foreign else ClientClosedError(_CLOSED_MEANWHILE)
+                )
             is_served = self._thread.is_alive()
 
     def take(
@@ -271,7 +274,7 @@ class Portal(Caller):
         if self.foreign:  # nobody would answer
             raise forked(self._process)
         if self._closed:
-            raise ClosedError("the client is closed")
+            raise ClientClosedError("the client is closed")
         if waits and self.is_here:
             raise RuntimeError(
                 "called from a callback in the client's own thread, which it would block: use "
@@ -364,7 +367,7 @@ class Portal(Caller):
             return
         if not self._loop.is_running():
             self._loop.run_until_complete(unclosed.flush_open())
-            unclosed.at_exit()  # says what is left, and is not waited for again
+            unclosed.flush_or_report()  # says what is left, and is not waited for again
 
     def stop(self) -> None:
         """Stop the thread; waits at most ``_STOP_TIMEOUT`` seconds."""

@@ -40,7 +40,7 @@ class Producer(ABC, Generic[K, V]):
         traceback: TracebackType | None,
     ) -> None:
         if not self._portal.foreign:  # in a fork's child, the block is still the parent's
-            self._portal.portal.call(self._inner.__aexit__(kind, error, traceback))
+            self._portal.portal.call_closing(self._inner.__aexit__(kind, error, traceback))
 
     def send(
         self,
@@ -193,10 +193,11 @@ class Producer(ABC, Generic[K, V]):
 
         Args:
             timeout: seconds after which the remaining records fail. The default is the producer's
-                ``delivery_timeout``, or 10 while an exception is being handled.
+                ``delivery_timeout``, but only 5 seconds without an acknowledgement while an
+                exception is being handled, or if calls have timed out for all of these records.
 
         Raises:
-            PegelError: as ``flush``.
+            PegelError: as ``flush``. If another exception is propagating, this one is only logged.
         """
         return self._portal.portal.call(self._inner.close(timeout))
 

@@ -263,7 +263,7 @@ class SimLoop(asyncio.AbstractEventLoop):
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> Any:
         # Futures and tasks pass a context, and do not use the return value.
-        entry = Handle((callback, args)) if context is None else [callback, args]
+        entry = Handle((callback, args)) if context is None else [context.run, (callback, *args)]
         self._ready.append(entry)
         if not self._queued and not self._still:
             self._queued = True

@@ -5,18 +5,19 @@ from __future__ import annotations
 import asyncio
 from typing import Any, cast
 
-from pegel.producer import unclosed
+from pegel.producer import closing
 
 
 class _Sender:
     """A callback sends more records when the last ones are acknowledged, twice."""
 
     def __init__(self) -> None:
-        self.queues: dict[Any, Any] = {}
         self.flushes = self.handed_over = 0
 
     def arriving(self) -> int:
         return self.handed_over
+
+    left = arriving
 
     async def flush(self) -> None:
         self.flushes += 1
@@ -27,5 +28,5 @@ class _Sender:
 
 async def test_what_callbacks_send_at_the_end_is_flushed_as_well() -> None:
     sender = _Sender()
-    await unclosed._flush(cast(Any, sender))
+    await closing.flush_all(cast(Any, sender))
     assert (sender.flushes, sender.handed_over) == (3, 0)

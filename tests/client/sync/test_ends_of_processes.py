@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 import sys
 
 import pytest
@@ -208,7 +209,9 @@ def _run(
             topic = cluster.add_topic("t")
             if silent:
                 cluster.script(ApiKey.PRODUCE, *[Fault.SILENCE] * 100)
-            program = _PATIENCE.format(seconds=0.5 if silent else 60) + script
+            # Where the script imports Pegel: exit functions run in the reverse order of imports.
+            patience = _PATIENCE.format(seconds=0.5 if silent else 60)
+            program = re.sub(r"(?m)^import .*pegel.*$", lambda line: line[0] + patience, script)
             process = await asyncio.create_subprocess_exec(
                 sys.executable,
                 *options,

@@ -408,14 +408,14 @@ async def _commit_after(
 
 async def _commit_printed(consumer: Consumer, *, is_normal_end: bool) -> None:
     """Commit; at a normal end, a failure fails the command, unless a rebalance has caused it."""
-    from pegel.cluster.ending import SHORT_WAIT
+    from pegel.cluster.patience import SHORT_WAIT
     from pegel.errors import CommitFailedError, PegelError
     from pegel.protocol.errors import ErrorCode
 
     if not consumer.has_group:
         return
     try:
-        await consumer.commit()
+        await consumer.commit(timeout=None if is_normal_end else SHORT_WAIT)
     except PegelError as error:
         text = (
             f"offsets were not committed, so the records printed last will be read again: {error}"
@@ -428,7 +428,7 @@ async def _commit_printed(consumer: Consumer, *, is_normal_end: bool) -> None:
         echo(f"pegel: {text}", err=True)
     finally:
         if not is_normal_end:
-            await consumer.close(SHORT_WAIT)
+            await consumer.close(SHORT_WAIT / 2)  # a container is killed after ten seconds
 
 
 async def _at_end(consumer: Consumer, ends: dict[TopicPartition, int]) -> bool:

@@ -31,6 +31,8 @@ _TELL_AFTER, _LOOK_EVERY = 2.0, 0.1
 # No more time counts between two looks: while this process stood still, as after Ctrl-Z, an
 # acknowledgement may have arrived that it has yet to read.
 _LOOK_MAX = 0.5
+# Seconds for which the command goes on after a signal; a container is killed after ten.
+_AFTER_SIGNAL = 7.0
 # Runs of refused lines that a message lists; the other lines are counted.
 _RUNS_MAX = 50
 
@@ -382,7 +384,7 @@ class Import:
 async def carry_out(job: Import, lines: InputLines, timeout: float) -> None:
     """Write everything, unless the oldest unacknowledged lines stay so for ``timeout`` seconds.
 
-    When cancelled, it stops reading and waits up to ``job.close_timeout`` seconds for what was
+    When cancelled, it stops reading and waits up to ``_AFTER_SIGNAL`` seconds for what was
     already read.
 
     Raises:
@@ -394,7 +396,8 @@ async def carry_out(job: Import, lines: InputLines, timeout: float) -> None:
         await _watch(job, writing, timeout)
     except asyncio.CancelledError:
         lines.stop()
-        await asyncio.wait({writing}, timeout=job.close_timeout)
+        job.close_timeout = 0.0
+        await asyncio.wait({writing}, timeout=_AFTER_SIGNAL)
         raise
     finally:
         writing.cancel()

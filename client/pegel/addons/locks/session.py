@@ -12,6 +12,7 @@ from contextlib import suppress
 from pegel.addons.locks.requests import ATTEMPT_TIMEOUT, StateRequests, learn_brokers
 from pegel.addons.locks.session_clock import SessionClock
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.ending import within_deadline
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.errors import ClosedError, PegelError, to_error_code
 from pegel.protocol.errors import ErrorCode
@@ -262,7 +263,8 @@ class Sessions:
 
     async def _end(self, session: Session) -> None:
         request = StateSessionRequest(kind=SessionRequestKind.CLOSE, session_id=session.session_id)
+        timeout = within_deadline(_CLOSE_TIMEOUT)
         try:
-            await self._requests.session(request, "closing a session", _CLOSE_TIMEOUT)
+            await self._requests.session(request, "closing a session", timeout)
         except PegelError as error:
             _log.info("%s expires in %s: %s", session, span(session.clock.ttl), error)

@@ -24,7 +24,7 @@ class LetterProducer(Protocol):
         self, topic: str, value: bytes | None, *, key: bytes | None, headers: Headers
     ) -> Awaitable[RecordMetadata]: ...
 
-    async def close(self) -> None: ...
+    async def close(self, timeout: float) -> None: ...
 
 
 def describe_error(error: BaseException) -> str:
@@ -81,6 +81,6 @@ class DeadLetters:
                 self.topic,
             )
 
-    async def close(self) -> None:
+    async def close(self, timeout: float) -> None:
         if self._producer is not None:
-            await self._producer.close()
+            await self._producer.close(timeout)

@@ -130,8 +130,8 @@ class ShareMember:
         except UnsupportedVersionError:
             raise _error(self.group, ErrorCode.UNSUPPORTED_VERSION, None) from None
 
-    async def close(self) -> None:
-        """Leave the group, if the coordinator can be reached.
+    async def close(self, timeout: float) -> None:
+        """Leave the group, if the coordinator can be reached within ``timeout`` seconds.
 
         Also if the first heartbeat has not been answered: the coordinator may know this member, and
         would keep partitions for it until its session ends. So the member leaves after the
@@ -140,12 +140,15 @@ class ShareMember:
         if self._beating is None:
             return
         self._leaving.set()
+        now = asyncio.get_running_loop().time
+        deadline = now() + timeout
         if self._coordinator.was_asked:
-            await asyncio.wait([self._beating], timeout=_LEAVE_TIMEOUT)
+            await asyncio.wait([self._beating], timeout=min(_LEAVE_TIMEOUT, timeout / 2))
         await end_tasks([self._beating])
         if self._coordinator.was_asked and self.failure is None:
             try:
-                await self._ask(self._request(_LEAVES, None), _LEAVE_TIMEOUT)
+                left = min(_LEAVE_TIMEOUT, max(0.0, deadline - now()))
+                await self._ask(self._request(_LEAVES, None), left)
             except PegelError as error:
                 _log.info("cannot leave share group %r: %s", self.group, error)
 

@@ -18,7 +18,7 @@ from pegel.addons.queues.job import Job, Outcome, describe_outcome
 from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
 from pegel.addons.queues.supply import JobSupply
-from pegel.cluster.ending import is_hurried, leave_block
+from pegel.cluster.ending import closing, leave_block
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError
 from pegel.runtime.timeouts import retrieve
 
@@ -169,6 +169,7 @@ class Queue:
         """End the loop when it asks for the next job; safe in any thread or signal handler.
 
         The loop finishes its current job first. A loop that waits for jobs ends within a second.
+        Closing then fails if brokers confirm nothing for 5 seconds.
         """
         self._stopped = True
 
@@ -181,28 +182,32 @@ class Queue:
         Raises:
             PegelError: the brokers did not confirm the last jobs, which may be delivered again.
         """
-        await self._close(error=sys.exception())
+        await self._close_after(sys.exception())
+
+    async def _close_after(self, error: BaseException | None) -> None:
+        with closing("the queue"):
+            await self._close(error=error)
 
     async def _close_with_client(self) -> None:
         """Close a queue that may have been forgotten."""
         await self._close(if_unseen=_NOT_CLOSED)
 
     async def _close(self, *, error: BaseException | None = None, if_unseen: str = "") -> None:
-        closing = self._start_closing(if_unseen, error)
-        if not closing.done():
-            await closing
+        task = self._start_closing(if_unseen, error)
+        if not task.done():
+            await task
 
     def _start_closing(
         self, if_unseen: str, error: BaseException | None = None
     ) -> asyncio.Task[None]:
         if self._closing is None:
+            ending = self._end(self._doubt(if_unseen), error, is_stopped=self._stopped)
             self._stopped = True  # a loop that waits for jobs ends
-            ending = self._end(self._doubt(if_unseen), error, in_a_hurry=is_hurried())
             self._closing = asyncio.create_task(ending, name="close a queue")
             self._closing.add_done_callback(retrieve)
         return self._closing
 
-    async def _end(self, doubt: str, error: BaseException | None, *, in_a_hurry: bool) -> None:
+    async def _end(self, doubt: str, error: BaseException | None, *, is_stopped: bool) -> None:
         last = self._current
         was_lost = last is not None and last.is_lost
         try:
@@ -211,7 +216,7 @@ class Queue:
             _log.warning("a job stays in the queue, as it has no dead letter: %s", failure)
             raise
         finally:
-            missing = await self._supply.close(in_a_hurry=in_a_hurry)
+            missing = await self._supply.close(is_stopped=is_stopped)
         missing += was_lost and last is not None and last.job.outcome is Outcome.ACCEPT
-        if missing and not in_a_hurry:
+        if missing:
             raise self._supply.not_confirmed(missing)

@@ -20,7 +20,8 @@ from pegel.addons.queues.member import Place, ShareMember
 from pegel.addons.queues.offsets import share_positions
 from pegel.addons.queues.share_session import Acknowledgement, ShareSession
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.ending import SHORT_WAIT, ending, explained_wait
+from pegel.cluster.ending import ClosingWait, current_ending, ending_as, within_deadline
+from pegel.cluster.patience import Ending
 from pegel.errors import ClosedError, PegelError, in_words
 from pegel.runtime.plurals import counted
 from pegel.runtime.timeouts import end_tasks
@@ -286,24 +287,31 @@ class JobSupply:
 
     # -- the end
 
-    async def close(self, *, in_a_hurry: bool) -> int:
+    async def close(self, *, is_stopped: bool) -> int:
         """Give back all jobs that are not settled, and leave the group.
 
         Returns how many jobs were done, but could not be confirmed by their brokers.
         """
         self._is_closed = True
         expected = self._confirmed() + self._unconfirmed()
-        limit = SHORT_WAIT if in_a_hurry else self._cluster.options.request_timeout
+        wait = ClosingWait(
+            current_ending(),
+            self._cluster.options.request_timeout,
+            progress=self._confirmed,
+            is_counted_on=lambda: not is_stopped,
+            describe=lambda: f"the brokers of group {self._member.group!r}",
+        )
         try:
             if self._dead_letters is not None:
-                # Whoever wrote a letter has got its error, or has stopped waiting for it.
-                with suppress(PegelError), ending(in_a_hurry=True):
-                    await self._dead_letters.close()
+                # The job of a letter that is still on its way stays in the queue.
+                with suppress(PegelError), ending_as(Ending()):
+                    await self._dead_letters.close(min(_LOOK, wait.left()))
         finally:
-            with explained_wait(lambda: f"the brokers of group {self._member.group!r}", limit):
-                await self._leave(limit)
-        if missing := max(0, expected - self._confirmed()):
-            _log.warning("%s", self.not_confirmed(missing))
+            try:
+                await self._leave(wait)
+            finally:  # also after a cancellation
+                if missing := max(0, expected - self._confirmed()):
+                    _log.warning("%s", self.not_confirmed(missing))
         return missing
 
     def not_confirmed(self, count: int) -> PegelError:
@@ -319,27 +327,26 @@ class JobSupply:
     def _unconfirmed(self) -> int:
         return sum(keeper.session.unconfirmed() for keeper in self._keepers.values())
 
-    async def _leave(self, timeout: float) -> None:
-        deadline = asyncio.get_running_loop().time() + timeout
-        await self._end_tasks(timeout if self._unconfirmed() else 4 * _WAIT)
+    async def _leave(self, wait: ClosingWait) -> None:
+        await self._end_tasks(wait)
         for keeper in self._keepers.values():
             keeper.give_back_all()
         # At the same time: while one broker hangs, nobody else would get the partitions that this
         # worker has at the others.
+        timeout = within_deadline(max(wait.left(), _LOOK))  # one broker may have used it all up
         await asyncio.gather(
-            self._member.close(),
-            *(self._end(keeper.session, deadline) for keeper in self._keepers.values()),
+            self._member.close(timeout),
+            *(self._end(keeper.session, timeout) for keeper in self._keepers.values()),
         )
 
-    async def _end(self, session: ShareSession, deadline: float) -> None:
-        left = deadline - asyncio.get_running_loop().time()
+    async def _end(self, session: ShareSession, timeout: float) -> None:
         try:
-            async with asyncio.timeout(max(left, _LOOK)):  # another broker may have used it all up
+            async with asyncio.timeout(timeout):
                 await session.end()
         except (PegelError, TimeoutError) as error:
             _log.info("%s did not get the outcomes of its jobs: %s", session.node, in_words(error))
 
-    async def _end_tasks(self, timeout: float) -> None:
+    async def _end_tasks(self, wait: ClosingWait) -> None:
         """Requests are about to be answered: jobs that they bring are given back.
 
         To cancel one would end its session, and what became of the last job would not be told.
@@ -349,7 +356,9 @@ class JobSupply:
         await end_tasks(self._reports)
         tasks = [*self._keeping.values(), *self._fetches.values()]
         if tasks:
-            _, late = await asyncio.wait(tasks, timeout=timeout)
-            for task in late:
+            await wait.until(
+                asyncio.wait(tasks, timeout=None if self._unconfirmed() else 4 * _WAIT)
+            )
+            for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)

@@ -32,7 +32,7 @@ class Queue:
         traceback: TracebackType | None,
     ) -> None:
         if not self._portal.foreign:  # in a fork's child, the block is still the parent's
-            self._portal.call(self._inner.__aexit__(kind, error, traceback))
+            self._portal.call_closing(self._inner.__aexit__(kind, error, traceback))
 
     def __iter__(self) -> Iterator[Job]:
         return JobIterator(self._next_job)
@@ -58,6 +58,7 @@ class Queue:
         """End the loop when it asks for the next job; safe in any thread or signal handler.
 
         The loop finishes its current job first. A loop that waits for jobs ends within a second.
+        Closing then fails if brokers confirm nothing for 5 seconds.
         """
         self._inner.stop()
 
@@ -70,4 +71,5 @@ class Queue:
         Raises:
             PegelError: the brokers did not confirm the last jobs, which may be delivered again.
         """
-        self.__exit__(*sys.exc_info())
+        if not self._portal.foreign:
+            self._portal.call_closing(self._inner._close_after(sys.exception()))

@@ -26,7 +26,8 @@ from pegel.addons.queues.ledger import Ledger, Stage, Step, Work
 from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.supply import JobSupply
 from pegel.addons.queues.work_options import WorkOptions
-from pegel.cluster.ending import is_failure
+from pegel.cluster.ending import cause_of, current_ending, ending_as
+from pegel.cluster.patience import Ending
 from pegel.errors import ClosedError, PegelError, TopicNotFoundError
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.sigterm import SIGTERM
@@ -38,6 +39,8 @@ _log = logging.getLogger("pegel.worker")
 # Seconds between checks for a stop. While jobs run, this also limits the wait of a fetch, because
 # their outcomes and next attempts have to wait for the fetch.
 _LOOK = 0.1
+# Seconds for which a worker that stops waits for dead letters, once no job is running.
+_LAST_LETTERS = 3.0
 # Seconds before the cluster is asked again after an error.
 _RETRY = 1.0
 # Seconds between two warnings that the worker is full of failed jobs.
@@ -90,6 +93,7 @@ class Worker:
         self._is_stopping = False
         self._is_aborted = False  # the jobs in progress are given back
         self._error: BaseException | None = None  # why the worker stops, if not on request
+        self._deadline: float | None = None  # of the client's ``close``
         self._ended = asyncio.Event()
 
     async def run(self) -> None:
@@ -101,7 +105,7 @@ class Worker:
                 await self._until_stopped(self._dispatch())
                 await self._finish()
             finally:
-                in_a_hurry = is_failure(sys.exception() or self._error)
+                ending = Ending(cause_of(sys.exception() or self._error), deadline=self._deadline)
                 self._is_stopping = self._is_aborted = True
                 if sentinel.cancelling() and self._options.processes is None:
                     self._count_running()
@@ -109,8 +113,9 @@ class Worker:
                     await end_tasks([sentinel, *self._tasks])
                     for call in self._overdue:
                         call.cancel()
-                    leaving = self._supply.close(in_a_hurry=in_a_hurry)
-                    _, missing = await asyncio.gather(self._caller.close(), leaving)
+                    with ending_as(ending):
+                        leaving = self._supply.close(is_stopped=True)
+                        _, missing = await asyncio.gather(self._caller.close(), leaving)
                 finally:
                     self._ended.set()
         if self._error is not None:
@@ -120,6 +125,7 @@ class Worker:
 
     async def _close_with_client(self) -> None:
         """Give back the jobs in progress: without the client, their functions may fail."""
+        self._deadline = current_ending().deadline
         self._fail(ClosedError("the client was closed while it worked on jobs"))
         self._is_aborted = True
         for task in self._tasks:
@@ -149,9 +155,16 @@ class Worker:
         if self._ledger.running:
             _log.info("stopping after %s in progress", counted(self._ledger.running, "job"))
         self._give_back_idle()
-        while self._tasks:
+        deadline = self._now() + _LAST_LETTERS
+        while self._tasks and self._now() < deadline:
+            is_working = self._ledger.running > 0
             await self._wait_for_change()
             self._give_back_idle()
+            if is_working:
+                deadline = self._now() + _LAST_LETTERS
+        if self._tasks:
+            jobs = counted(len(self._tasks), "job")
+            _log.warning("giving back %s, as no dead letter was acknowledged in time", jobs)
 
     def _count_running(self) -> None:
         """Count a failed delivery for each running job, as one may have ended the event loop."""
