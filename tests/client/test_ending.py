@@ -1,16 +1,17 @@
-"""At a normal end, what is buffered is delivered or its failure is raised; other ends are short."""
+"""Closing delivers what is buffered or reports its failure, and waits only while that helps."""
 
 from __future__ import annotations
 
 import asyncio
 import gc
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager, closing, suppress
+from types import SimpleNamespace
 
 import pytest
 
 import pegel
 from dev.support.tiers import marked
-from pegel.cluster.ending import cause_of
+from pegel.cluster.ending import cause_of, current_ending
 from pegel.cluster.patience import Cause
 from tests.client.consumer.simulated import protocols, read, simulated
 
@@ -136,10 +137,7 @@ async def test_a_consumer_with_a_timeout_only_logs_its_last_commit(site, caplog)
 @simulated
 async def test_a_queue_raises_if_its_last_job_is_not_confirmed(site):
     queue = site.client.queue("orders", group="workers")
-    taking = asyncio.create_task(anext(queue))
-    await asyncio.sleep(10.0)
-    await site.write(b"job", 0)
-    await taking
+    await _taken_job(site, queue)
     await _down_for(site, None)
     with pytest.raises(pegel.PegelError, match="did not confirm 1 finished job"):
         await queue.close()
@@ -158,6 +156,195 @@ async def test_a_worker_raises_if_its_last_job_is_not_confirmed(site):
     await site.write(b"job", 0)
     with pytest.raises(pegel.PegelError, match="did not confirm 1 finished job"):
         await working
+
+
+@asynccontextmanager
+async def _outage_ends_within(site, seconds):
+    await _down_for(site, None)
+    async with asyncio.timeout(seconds):
+        yield
+
+
+async def _taken_job(site, queue):
+    taking = asyncio.create_task(anext(queue))
+    await asyncio.sleep(10.0)
+    await site.write(b"job", 0)
+    return await taking
+
+
+@protocols
+@pytest.mark.parametrize("reason", ["stop", "commit timed out", "except"])
+@simulated
+async def test_a_commit_that_is_not_counted_on_gets_a_short_wait(site, protocol, reason):
+    await site.write(b"order", 0)
+    consumer = site.member(group_protocol=protocol, offset_reset="earliest")
+    assert await consumer.next_batch(30.0)
+    async with _outage_ends_within(site, 6.5):
+        await consumer.next_batch(0)
+        if reason == "stop":
+            consumer.stop()
+        elif reason == "commit timed out":
+            with pytest.raises(pegel.PegelError):
+                await consumer.commit(timeout=1.0)
+
+        async def close():
+            if reason != "except":
+                await consumer.close()
+            try:
+                raise LookupError
+            except LookupError:
+                await consumer.close()
+
+        with pytest.raises(pegel.CommitFailedError, match="no commit within 5 s"):
+            await close()
+
+
+@pytest.mark.parametrize("step", ["send", "commit"])
+@simulated
+async def test_the_transaction_of_a_stopped_consumer_ends_in_an_outage(site, step):
+    async def copy():
+        async with site.new_client() as client:
+            consumer = client.consumer("orders", group="g", offset_reset="earliest")
+            async with client.producer(transactional_id="t") as producer, consumer:
+                assert await consumer.next_batch(30.0)
+                async with producer.transaction(consumer):
+                    await producer.send("t", b"copy")
+                    await _down_for(site, None)
+                    asyncio.get_running_loop().call_later(20.0, consumer.stop)
+                    limit.reschedule(asyncio.get_running_loop().time() + 29.0)
+                    if step == "send":
+                        await producer.send("t", b"copy")
+
+    await site.write(b"order", 0)
+    with pytest.raises(pegel.PegelError, match="left unfinished, because its consumer was stopped"):
+        async with asyncio.timeout(None) as limit:
+            await copy()
+
+
+@simulated
+async def test_a_stopped_consumer_commits_a_transaction_whose_program_is_slow(site):
+    await site.write(b"order", 0)
+    consumer = site.member(offset_reset="earliest")
+    async with site.client.producer(transactional_id="t", linger_ms=60_000) as producer, consumer:
+        assert await consumer.next_batch(30.0)
+        async with producer.transaction(consumer):
+            consumer.stop()
+            await producer.send_soon("t", b"copy")
+            await asyncio.sleep(12.0)
+    assert (await site.offsets())[0] == 1
+
+
+@pytest.mark.parametrize("outcome", ["done", "dead letter"])
+@simulated
+async def test_a_stopped_worker_ends_in_an_outage(site, caplog, outcome):
+    stop = asyncio.Event()
+
+    async def last_job(job):
+        await _down_for(site, None)
+        stop.set()
+        if outcome == "dead letter":
+            job.reject()
+
+    work = site.client.work("orders", last_job, group="workers", stop=stop, dead_letters="t")
+    working = asyncio.create_task(work)
+    await asyncio.sleep(10.0)
+    await site.write(b"job", 0)
+    await stop.wait()
+    with suppress(pegel.PegelError):
+        await asyncio.wait_for(working, 9.5)
+    assert ("did not confirm" if outcome == "done" else "giving back 1 job") in caplog.text
+
+
+@pytest.mark.parametrize("timeout", [0.0, 2.0])
+@simulated
+async def test_the_timeout_of_a_client_covers_all_that_it_owns(site, timeout):
+    client = site.new_client()
+    queue = client.queue("orders", group="workers")
+    await _taken_job(site, queue)
+    consumer = client.consumer("orders", group="g", offset_reset="earliest")
+    assert await consumer.next_batch(30.0)
+    working = asyncio.create_task(client.work("t", print, group="others"))
+    await client.lock("lock").acquire()
+    producer, in_transaction = client.producer(), client.producer(transactional_id="t")
+    await in_transaction.begin_transaction()
+    await in_transaction.send("orders", b"in a transaction")
+    async with _outage_ends_within(site, timeout + 0.6):
+        await consumer.next_batch(0)
+        await producer.send_soon("orders", b"queued")
+        committing = asyncio.create_task(in_transaction.commit_transaction())
+        await asyncio.sleep(0)
+        with pytest.raises(pegel.ClosedError, match="1 record that nobody awaited") as raised:
+            await client.close(timeout)
+        others = await asyncio.gather(working, committing, return_exceptions=True)
+    assert "no commit within" in str(raised.value.__notes__)
+    assert all(isinstance(error, pegel.ClosedError) for error in others)
+
+
+@pytest.mark.parametrize("call", ["send", "send_many", "delivery"])
+@simulated
+async def test_the_failure_of_a_cancelled_wait_is_raised_by_closing(site, call):
+    async def send():
+        if call == "send":
+            await producer.send("orders", b"lost")
+        elif call == "send_many":
+            await producer.send_many("orders", [b"lost"])
+        else:
+            await (await producer.send_soon("orders", b"lost"))
+
+    producer = site.client.producer(delivery_timeout=8.0)
+    await send()
+    await _down_for(site, None)
+    sending = asyncio.create_task(send())
+    await asyncio.sleep(1.0)
+    sending.cancel()
+    with pytest.raises(pegel.DeliveryTimeoutError, match="1 record that nobody awaited"):
+        await producer.close()
+
+
+@simulated
+async def test_a_call_that_found_the_buffer_full_is_not_waited_for(site):
+    producer = site.client.producer(batch_bytes=1000, buffer_bytes=3000)
+    await producer.send("orders", b"first")
+    async with _outage_ends_within(site, 6.5):
+        with pytest.raises(pegel.BufferFullError):
+            await producer.send_many("orders", [bytes(900)] * 10, timeout=1.0)
+        with pytest.raises(pegel.ClosedError, match="3 records"):
+            await producer.close()
+
+
+def test_only_an_exception_that_propagates_keeps_closing_from_raising():
+    seen = []
+
+    def look():
+        seen.append(current_ending().only_logs)
+
+    def handled():
+        try:
+            raise LookupError
+        except LookupError:
+            look()
+
+    def raised_again():
+        try:
+            raise LookupError
+        except LookupError:
+            look()
+            raise
+
+    def in_finally():
+        try:
+            raise LookupError
+        finally:
+            look()
+
+    def in_a_block():
+        with closing(SimpleNamespace(close=look)):
+            raise LookupError
+
+    for program in look, handled, raised_again, in_finally, in_a_block:
+        with suppress(LookupError):
+            program()
+    assert seen == [False, False, True, True, True]
 
 
 def test_what_counts_as_a_failure():
