@@ -236,7 +236,7 @@ def check(run, way, cluster, send):
         assert run.stored < len(RECORDS)
         assert run.waited == pytest.approx(limit, abs=SLACK)
         assert has_raised == (way.loss == "raised" and not is_told)
-        if is_told:
+        if is_told and way.most != EXPLICIT:
             assert any("not acknowledged" in record.getMessage() for record in run.log)
         else:
             assert any("not acknowledged" in error for error in errors) == (way.loss == "logged")

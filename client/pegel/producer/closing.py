@@ -88,7 +88,7 @@ async def close_sender(
         if with_client:
             await wait.until(_drain(sender))
         await wait.until(finish())
-        if count := sender.left():
+        if ending.deadline is None and (count := sender.left()):
             _log.warning(
                 "closing gives up with %s not acknowledged, and maybe lost: %s",
                 counted(count, "record"),

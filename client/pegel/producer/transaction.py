@@ -38,4 +38,5 @@ class Transaction:
         except PegelError as ending:
             if isinstance(error, PegelError) and error.code in FENCED:
                 raise ending from error  # the abort's error says more
-            error.add_note(f"and on aborting the transaction: {ending}")
+            if ending is not error:
+                error.add_note(f"and on aborting the transaction: {ending}")

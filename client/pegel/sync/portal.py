@@ -146,6 +146,9 @@ class Portal(Caller):
         self.has_thread = True
         self._loop = uvloop.new_event_loop()
         self._closed = False
+        # Not ``Thread.is_alive``: if a signal handler raises during that call, Python before 3.13
+        # takes the thread for ended from then on.
+        self._is_serving = True
         self._process = os.getpid()
         self._thread = threading.Thread(target=self._work, name="pegel-client", daemon=True)
         self._thread.start()
@@ -153,13 +156,16 @@ class Portal(Caller):
 
     def _work(self) -> None:
         asyncio.set_event_loop(self._loop)
-        while True:
-            try:
-                self._loop.run_forever()
-            except (KeyboardInterrupt, SystemExit):  # others would wait for this thread for ever
-                _log.exception("a callback wanted to end the client's own thread, which goes on")
-            else:
-                return
+        try:
+            while True:
+                try:
+                    self._loop.run_forever()
+                except (KeyboardInterrupt, SystemExit):  # others would wait for ever
+                    _log.exception("a callback wanted to end the client's thread, which goes on")
+                else:
+                    return
+        finally:
+            self._is_serving = False
 
     @property
     def foreign(self) -> bool:
@@ -232,7 +238,7 @@ class Portal(Caller):
                 raise (
                     forked(self._process) if self.foreign else ClientClosedError(_CLOSED_MEANWHILE)
                 )
-            is_served = self._thread.is_alive()
+            is_served = self._is_serving and not self.foreign
 
     def take(
         self, ask: Callable[[], Coroutine[Any, Any, T]], give_back: Callable[[T], Awaitable[object]]

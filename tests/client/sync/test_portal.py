@@ -118,3 +118,14 @@ def test_a_call_that_comes_while_the_client_is_closed_ends(
         portal.run(int)
     if not closes_loop:
         portal._loop.close()
+
+
+def test_a_call_goes_on_if_python_takes_the_thread_for_ended(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    portal = Portal()
+    with monkeypatch.context() as patched:
+        patched.setattr(portals, "_LOOK_AGAIN", 0.001)
+        patched.setattr(portal._thread, "is_alive", lambda: False)  # as after a signal in that call
+        assert portal.call(asyncio.sleep(0.05, "done")) == "done"
+    portal.stop()

@@ -33,6 +33,8 @@ if TYPE_CHECKING:
     from pegel.types import ConsumerBatch, TopicPartition
 
 _END_POLL = 0.1
+# Seconds for leaving the group after a signal and the last commit; a container gets ten in all.
+_LEAVE_TIMEOUT = 1.5
 # How long a broker may delay the response for a partition without records, when one is needed.
 _END_FETCH_WAIT = 0.02
 # After this many seconds without a record, check whether any can arrive at all.
@@ -428,7 +430,7 @@ async def _commit_printed(consumer: Consumer, *, is_normal_end: bool) -> None:
         echo(f"pegel: {text}", err=True)
     finally:
         if not is_normal_end:
-            await consumer.close(SHORT_WAIT / 2)  # a container is killed after ten seconds
+            await consumer.close(_LEAVE_TIMEOUT)
 
 
 async def _at_end(consumer: Consumer, ends: dict[TopicPartition, int]) -> bool:
