@@ -60,7 +60,6 @@ async def exit_without_closing(producer, error=None):
 class Way(NamedTuple):
     """``most``: seconds with progress; ``silent``: without any, for records that are counted on."""
 
-    end: object  # called with the client and its producer
     most: float
     silent: float
     loss: str
@@ -69,23 +68,41 @@ class Way(NamedTuple):
 
 
 FULL = DELIVERY_TIMEOUT
+ENDS = {
+    "block": lambda client, _: leave(client),
+    "close": lambda client, _: client.close(),
+    "producer's block": lambda _, producer: leave(producer),
+    "exit(0)": lambda client, _: leave(client, SystemExit(0)),
+    "exit(1)": lambda client, _: leave(client, SystemExit(1)),
+    "exception": lambda client, _: leave(client, OwnError()),
+    "exception in producer": lambda _, producer: leave(producer, OwnError()),
+    "close in except": lambda client, _: close_in_except(client),
+    "close in finally": lambda client, _: close_in_finally(client),
+    "Ctrl-C": lambda client, _: leave(client, KeyboardInterrupt()),
+    "Ctrl-C in producer": lambda _, producer: leave(producer, KeyboardInterrupt()),
+    "cancellation": lambda client, _: leave(client, asyncio.CancelledError()),
+    "client's timeout": lambda client, _: client.close(EXPLICIT),
+    "producer's timeout": lambda _, producer: producer.close(EXPLICIT),
+    "unclosed": lambda _, producer: exit_without_closing(producer),
+    "unclosed, exception": lambda _, producer: exit_without_closing(producer, OwnError()),
+}
 WAYS = {
-    "block": Way(lambda c, _: leave(c), FULL, FULL, "raised", FULL),
-    "close": Way(lambda c, _: c.close(), FULL, FULL, "raised", FULL),
-    "producer's block": Way(lambda _, p: leave(p), FULL, FULL, "raised", FULL),
-    "exit(0)": Way(lambda c, _: leave(c, SystemExit(0)), FULL, FULL, "raised", FULL, SystemExit),
-    "exit(1)": Way(lambda c, _: leave(c, SystemExit(1)), FULL, SHORT, "logged", 5, SystemExit),
-    "exception": Way(lambda c, _: leave(c, OwnError()), FULL, SHORT, "logged", 5, OwnError),
-    "exception in producer": Way(lambda _, p: leave(p, OwnError()), FULL, SHORT, "logged", 10, OwnError),
-    "close in except": Way(lambda c, _: close_in_except(c), FULL, SHORT, "raised", 5),
-    "close in finally": Way(lambda c, _: close_in_finally(c), FULL, SHORT, "logged", 5, OwnError),
-    "Ctrl-C": Way(lambda c, _: leave(c, KeyboardInterrupt()), 5, SHORT, "logged", 5, KeyboardInterrupt),
-    "Ctrl-C in producer": Way(lambda _, p: leave(p, KeyboardInterrupt()), 10, SHORT, "logged", 10, KeyboardInterrupt),
-    "cancellation": Way(lambda c, _: leave(c, asyncio.CancelledError()), 5, SHORT, "logged", 5, asyncio.CancelledError),
-    "client's timeout": Way(lambda c, _: c.close(EXPLICIT), EXPLICIT, EXPLICIT, "raised", EXPLICIT),
-    "producer's timeout": Way(lambda _, p: p.close(EXPLICIT), EXPLICIT, EXPLICIT, "raised", EXPLICIT),
-    "unclosed": Way(lambda _, p: exit_without_closing(p), FULL, 30, "logged", 30),
-    "unclosed, exception": Way(lambda _, p: exit_without_closing(p, OwnError()), 5, SHORT, "logged", 5),
+    "block":                 Way(FULL,     FULL,     "raised", FULL),
+    "close":                 Way(FULL,     FULL,     "raised", FULL),
+    "producer's block":      Way(FULL,     FULL,     "raised", FULL),
+    "exit(0)":               Way(FULL,     FULL,     "raised", FULL, SystemExit),
+    "exit(1)":               Way(FULL,     SHORT,    "logged", 5,    SystemExit),
+    "exception":             Way(FULL,     SHORT,    "logged", 5,    OwnError),
+    "exception in producer": Way(FULL,     SHORT,    "logged", 10,   OwnError),
+    "close in except":       Way(FULL,     SHORT,    "raised", 5),
+    "close in finally":      Way(FULL,     SHORT,    "logged", 5,    OwnError),
+    "Ctrl-C":                Way(5,        SHORT,    "logged", 5,    KeyboardInterrupt),
+    "Ctrl-C in producer":    Way(10,       SHORT,    "logged", 10,   KeyboardInterrupt),
+    "cancellation":          Way(5,        SHORT,    "logged", 5,    asyncio.CancelledError),
+    "client's timeout":      Way(EXPLICIT, EXPLICIT, "raised", EXPLICIT),
+    "producer's timeout":    Way(EXPLICIT, EXPLICIT, "raised", EXPLICIT),
+    "unclosed":              Way(FULL,     30,       "logged", 30),
+    "unclosed, exception":   Way(5,        SHORT,    "logged", 5),
 }  # fmt: skip
 
 
@@ -189,13 +206,13 @@ async def disturb(site, cluster, runs):
             site.cluster.scheduler.after(DELIVERY_TIMEOUT + 1, node.release)
 
 
-async def carry_out(run, send, way):
+async def carry_out(run, send, end):
     current_run.set(run)
     await send(run.producer, run.topic)
     now = asyncio.get_running_loop().time
     began = now()
     try:
-        await way.end(run.client, run.producer)
+        await end(run.client, run.producer)
     except BaseException as error:
         run.raised = error
     run.waited = now() - began
@@ -207,7 +224,7 @@ async def run_all(site, cluster, send):
     """Run one program for each way to end, all at the same time."""
     runs = {name: await prepare(site, f"t{number}") for number, name in enumerate(WAYS)}
     await disturb(site, cluster, runs.values())
-    await asyncio.gather(*(carry_out(run, send, WAYS[name]) for name, run in runs.items()))
+    await asyncio.gather(*(carry_out(run, send, ENDS[name]) for name, run in runs.items()))
     if cluster in {"paused", "dead"}:
         await asyncio.sleep(DELIVERY_TIMEOUT + 5 - max(run.waited for run in runs.values()))
     for run in runs.values():

@@ -356,7 +356,7 @@ class SimLoop(asyncio.AbstractEventLoop):
     # -- the event loop interface
 
     def create_task(self, coro: Any, *, name: str | None = None, context: Any = None) -> Any:
-        task = asyncio.Task(coro, loop=self, name=name or "task")
+        task = asyncio.Task(coro, loop=self, name=name or "task", context=context)
         self._tasks.append(ref(task))
         if len(self._tasks) > self._tasks_max:
             self._tasks = [known for known in self._tasks if known() is not None]

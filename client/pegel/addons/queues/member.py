@@ -130,7 +130,7 @@ class ShareMember:
         except UnsupportedVersionError:
             raise _error(self.group, ErrorCode.UNSUPPORTED_VERSION, None) from None
 
-    async def close(self, timeout: float) -> None:
+    async def close(self, timeout: float = 2 * _LEAVE_TIMEOUT) -> None:
         """Leave the group, if the coordinator can be reached within ``timeout`` seconds.
 
         Also if the first heartbeat has not been answered: the coordinator may know this member, and
