@@ -53,15 +53,14 @@ _OF_CLIENT = (
 )
 _OF_BROKER = (
     "handlers/authorization/gate",
+    "handlers/context",
     "handlers/fetch",
     "handlers/fetch_items",
     "handlers/fetched_topics",
     "handlers/produce",
     "handlers/produce_response",
-    "log/checking/index_check",
-    "log/compaction/decisions",
     "log/compaction/key_table",
-    "log/directory/disk_reserve",
+    "log/copied_batches",
     "log/directory/log_directory",
     "log/leader_epochs",
     "log/manager/refused_log",
@@ -69,20 +68,12 @@ _OF_BROKER = (
     "log/producers/last_stable_offset",
     "log/producers/producer",
     "log/producers/producer_state",
-    "log/producers/store",
     "log/results",
-    "log/segments/batch_check",
-    "log/segments/batch_cursor",
     "log/segments/index",
-    "log/segments/reading",
     "log/segments/recent_batches",
-    "log/segments/recovery",
-    "log/segments/rewriting",
-    "log/segments/segment",
-    "log/segments/segment_list",
+    "log/segments/runs",
     "log/state",
     "log/validation",
-    "log/write/saving",
     "log/write/writing",
     "network/accounting",
     "network/requests",
@@ -98,7 +89,6 @@ _OF_BROKER = (
     "replication/leader/producing",
     "replication/leader/quiet_partitions",
     "replication/leader/reading",
-    "replication/leader/retried_batches",
     "replication/partition/delayed_operations",
     "replication/partition/fetch_batching",
     "replication/partition/isr",
@@ -118,6 +108,9 @@ _MODULES = [
 ]
 # Each compiler process needs its own memory, and a container may see all processors of its host.
 _COMPILERS_MAX = 4
+# Reading the generated headers takes as long as compiling a small module, so one process compiles
+# this many modules.
+_MODULES_PER_PROCESS = 6
 
 
 class CompileHook(BuildHookInterface[Any]):
@@ -201,11 +194,13 @@ def _compile_modules(folder: Path) -> dict[str, str]:
         target_dir=str(sources),
         group_name="pegel",
         multi_file=True,
-        opt_level="2",
+        opt_level="1",
         debug_level="0",
     )
-    for extension in extensions:  # Calls between the files need not go through the dynamic linker.
-        extension.extra_compile_args = [*extension.extra_compile_args, "-fvisibility=hidden"]
+    for extension in extensions:
+        # Calls between the files need not go through the dynamic linker. Looking for warnings in
+        # generated code would take an eighth of the time.
+        extension.extra_compile_args = [*extension.extra_compile_args, "-fvisibility=hidden", "-w"]
     command = ParallelBuild(Distribution({"ext_modules": extensions}))
     command.build_lib, command.build_temp = str(built), str(sources)
     command.parallel = 2  # each module's small loader is built beside the shared library
@@ -217,7 +212,14 @@ def _compile_modules(folder: Path) -> dict[str, str]:
 def _in_parallel(
     compile_files: Callable[..., list[str]], sources: list[str], **options: Any
 ) -> list[str]:
-    """Compile each source in a process of its own, and return the object files."""
+    """Compile the sources in several processes, and return the object files."""
+    modules = [Path(source) for source in sources if Path(source).name.startswith("__native_")]
+    units = [source for source in sources if Path(source) not in modules]
+    for first in range(0, len(modules), _MODULES_PER_PROCESS):
+        some = modules[first : first + _MODULES_PER_PROCESS]
+        unit = some[0].with_name(f"unit_{first}.c")
+        unit.write_text("".join(f'#include "{module.name}"\n' for module in some))
+        units.insert(0, str(unit))
     with ThreadPoolExecutor(min(os.cpu_count() or 1, _COMPILERS_MAX)) as pool:
-        objects = pool.map(lambda source: compile_files([source], **options), sources)
+        objects = pool.map(lambda unit: compile_files([unit], **options), units)
         return [path for paths in objects for path in paths]

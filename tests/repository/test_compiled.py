@@ -1,4 +1,4 @@
-"""Some modules can be compiled: the result behaves like the source that it is made of."""
+"""All three builds behave the same. The other tests run with the kernel alone."""
 
 from __future__ import annotations
 
@@ -66,11 +66,11 @@ _RECORDS = (
 )
 
 
-def _python(*arguments, installed=None):
+def _python(*arguments, installed=None, **variables):
     done = subprocess.run(
         [sys.executable, *map(str, arguments)],
         cwd=ROOT,
-        env=os.environ | ({"PYTHONPATH": str(installed)} if installed else {}),
+        env=os.environ | variables | ({"PYTHONPATH": str(installed)} if installed else {}),
         capture_output=True,
         text=True,
         check=False,
@@ -109,3 +109,15 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
             f"not ({left_out} or interpreted)",
         )
         compiled("-m", "pytest", *options, *(ROOT / "tests" / path for path in paths))
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1200)
+def test_the_core_works_without_the_kernel() -> None:
+    interpreted = partial(_python, PEGEL_KERNEL="0")
+    assert interpreted("-m", "pegel", "--version").endswith(" (interpreted)\n")
+    digests = ("-m", "dev.simulation.cluster", "--digest", "--seed=0", "--seed=1", "--seed=2")
+    assert interpreted(*digests) == _python(*digests)
+    paths = ("broker/log", "broker/replication", "broker/network", "client/protocol/record_batch")
+    options = "-q", "-p", "no:cacheprovider", "-m", "not (ci or nightly)"
+    interpreted("-m", "pytest", *options, *(ROOT / "tests" / path for path in paths))

@@ -122,7 +122,8 @@ def read_request_header(frame: memoryview) -> RequestHeader:
             position = skip_tagged_fields(frame, position) if frame[position] else position + 1
     except (struct.error, UnicodeDecodeError, IndexError) as error:
         raise ProtocolError(f"bad request header: {error}") from None
-    return RequestHeader(api_key, version, correlation_id, client_id, position)
+    # The constructor would be an interpreted call.
+    return tuple.__new__(RequestHeader, (api_key, version, correlation_id, client_id, position))
 
 
 def skip_tagged_fields(frame: memoryview, position: int) -> int:

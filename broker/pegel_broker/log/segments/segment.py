@@ -6,7 +6,6 @@ import contextlib
 import copy
 from collections.abc import Iterable, Iterator
 
-from pegel.protocol.mypyc_support import mypyc_attr
 from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
     LOG_SUFFIX,
@@ -38,7 +37,6 @@ INDEX_SUFFIXES = (
 _NOT_CUT = 2**63 - 1
 
 
-@mypyc_attr(serializable=True)  # for ``copy``
 class Segment:
     """The state of one segment. Only the event loop uses it, apart from the two file handles.
 

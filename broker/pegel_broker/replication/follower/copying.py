@@ -93,6 +93,7 @@ class RecordCopier:
         self._appended: dict[Key, FetchedPartition] = {}
         # The rest of the current response; the next partition is the last of the list.
         self._remaining: list[tuple[Key, PartitionData]] = []
+        self._response_bytes = 0  # of the records in the current response
         # If only some of the next partition's records are appended: the partition, and its log end.
         self._partly_appended: tuple[FetchedPartition, int] | None = None
 
@@ -156,16 +157,19 @@ class RecordCopier:
 
     def take(self, response: FetchResponse) -> None:
         """Accept a response, which ``copy_some`` then works through."""
-        self._remaining, self._partly_appended = [], None
+        self._remaining, self._partly_appended, self._response_bytes = [], None, 0
         for topic in reversed(response.responses):
             for data in reversed(topic.partitions):
                 self._remaining.append(((topic.topic_id.int, data.partition_index), data))
+                self._response_bytes += len(data.records or b"")
 
     def replicas_with_backlog(self) -> list[LocalReplica]:
         """Return the replicas that are catching up, if the response has many records for them.
 
         A replica at the high watermark is left out: the leader is already adding it to the ISR.
         """
+        if self._response_bytes <= BACKLOG_BYTES_MAX:
+            return []
         behind: list[LocalReplica] = []
         size = 0
         for key, data in self._remaining:

@@ -52,7 +52,7 @@ def examine(section: bytes, header: BatchHeader) -> BatchProperties:
     earliest, latest = header.base_timestamp + earliest, header.base_timestamp + latest
     if earliest < _INT64_MIN or latest > _INT64_MAX:
         raise invalid("a timestamp has more than 64 bits")
-    return BatchProperties(earliest, latest, consecutive, has_keys)
+    return tuple.__new__(BatchProperties, (earliest, latest, consecutive, has_keys))
 
 
 def list_records(section: bytes, header: BatchHeader) -> Iterator[list[WalkedRecord]]:
