@@ -26,13 +26,14 @@ from pegel.runtime.disk import (
 class MemoryNode:
     """An inode: ``data`` is what processes see, ``durable`` what survives a power loss."""
 
-    __slots__ = ("allocated", "changed_ms", "data", "durable")
+    __slots__ = ("allocated", "changed_ms", "data", "durable", "identity")
 
     def __init__(self) -> None:
         self.changed_ms = 0
         self.data = bytearray()
         self.durable = b""
         self.allocated = 0  # bytes allocated beyond its size
+        self.identity = ""  # chosen when it is first asked for
 
 
 class MemoryFile:
@@ -156,6 +157,7 @@ class MemoryDisk:
         self.wall_ms: Callable[[], int] = lambda: 0
         self.cached = True
         self.open_files = 0
+        self._identities = 0
 
     def enter(self, call: str, path: str) -> None:
         self.calls[call] += 1
@@ -190,7 +192,7 @@ class MemoryDisk:
             if random is not None and len(node.data) > len(kept) and node.data.startswith(kept):
                 kept = bytes(node.data[: random.randint(len(kept), len(node.data))])
             fresh = MemoryNode()
-            fresh.changed_ms = node.changed_ms
+            fresh.changed_ms, fresh.identity = node.changed_ms, node.identity
             fresh.data = bytearray(kept)
             fresh.durable = kept
             self.files[path] = fresh
@@ -201,11 +203,12 @@ class MemoryDisk:
     def copy(self) -> MemoryDisk:
         """The same content on another disk, all of it durable; for testing several crash points."""
         other = MemoryDisk()
+        other._identities = self._identities
         other.directories = set(self.directories)
         other._durable_directories = set(self.directories)
         for path, node in self.files.items():
             fresh = MemoryNode()
-            fresh.changed_ms = node.changed_ms
+            fresh.changed_ms, fresh.identity = node.changed_ms, node.identity
             fresh.data = bytearray(node.data)
             fresh.durable = bytes(node.data)
             other.files[path] = fresh
@@ -251,8 +254,17 @@ class MemoryDisk:
     def modified_ms(self, path: str) -> int:
         return self._node(path).changed_ms
 
+    def identity(self, path: str) -> str:
+        node = self._node(path)
+        if not node.identity:
+            self._identities += 1
+            node.identity = f"{self._identities:08d}"
+        return node.identity
+
     def list_directory(self, path: str) -> list[str]:
         self.enter("list_directory", path)
+        if path in self.files:
+            raise NotADirectoryError(errno.ENOTDIR, "Not a directory", path)
         if path not in self.directories:
             raise FileNotFoundError(errno.ENOENT, "No such directory", path)
         names = [*self.files, *(self.directories - {"/"})]

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 
 from pegel.runtime.disk import Disk
-from pegel_broker.log.checkpoint_files import parse_directory_name
+from pegel_broker.log.log_folders import has_logs
 from pegel_controller.metadata.log_id import is_damaged
 
 FILE = "metadata-log-id"
@@ -33,8 +33,4 @@ def has_joined(disk: Disk, log_dir: str) -> bool:
     ``meta.properties`` does not prove it: with a configured cluster id, a broker writes that file
     while it still waits for the cluster to be formed.
     """
-    return disk.exists(f"{log_dir}/{FILE}") or has_replicas(disk, log_dir)
-
-
-def has_replicas(disk: Disk, log_dir: str) -> bool:
-    return disk.exists(log_dir) and any(map(parse_directory_name, disk.list_directory(log_dir)))
+    return disk.exists(f"{log_dir}/{FILE}") or has_logs(disk, log_dir)

@@ -15,12 +15,13 @@ from pegel_broker.log.checkpoint_files import (
     decode_uuid,
     encode_uuid,
 )
+from pegel_broker.log.log_folders import has_logs
 from pegel_broker.membership.known_controllers import (
     CONFIGURED_FILE,
     read_controllers,
     write_controllers,
 )
-from pegel_broker.membership.log_id_file import has_joined, has_replicas, read_log_id, write_log_id
+from pegel_broker.membership.log_id_file import has_joined, read_log_id, write_log_id
 from pegel_broker.membership.removed_brokers_file import (
     read_departures,
     updated_departures,
@@ -145,7 +146,7 @@ class DataDirectory:
     def _read_cluster_id(self) -> str:
         config, disk, path = self._config, self._world.disk, self._identity_path
         if not disk.exists(path):
-            if has_replicas(disk, self.log_path):
+            if has_logs(disk, self.log_path):
                 raise NodeError(f"{path} is missing; {self._how_to_restore_identity()}")
             return config.cluster_id
         try:

@@ -19,6 +19,7 @@ _ADVICE = {
     errno.EPERM: "allow this user to write there (chown), or use another directory (--data-dir)",
     errno.ENOSPC: "free some space, then start again",
     errno.EROFS: "use a writable directory (--data-dir)",
+    errno.ENOLCK: "mount the file system with locking, or use another directory (--data-dir)",
     errno.ENOTDIR: "a file is in the way: use another directory (--data-dir)",
     errno.EEXIST: "a file is in the way: use another directory (--data-dir)",
 }

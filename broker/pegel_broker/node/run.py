@@ -225,7 +225,8 @@ def make_private(directory: Path) -> None:
     try:
         directory.chmod(0o700)
         for path in directory.rglob("*"):
-            if not path.is_symlink():
+            # On overlayfs, even a chmod that changes nothing copies the file out of the image.
+            if not path.is_symlink() and path.stat().st_mode & 0o077:
                 path.chmod(0o700 if path.is_dir() else 0o600)
     except OSError as error:
         _log.warning(

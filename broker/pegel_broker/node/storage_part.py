@@ -30,7 +30,7 @@ class StoragePart:
         self._context = context
         self.cluster_id = cluster_id
         self._boot_id_file = f"{directory.path}/{BOOT_ID_FILE}"
-        self.boot_id, self._page_cache_lost = read_boot_id(context.world.disk, self._boot_id_file)
+        self._boot_id, self._page_cache_lost = read_boot_id(context.world.disk, self._boot_id_file)
         self.last_time = LastTime(context.world.disk, directory.path)
         self.clock = ClusterClock(context.world.clock, self._doubt_ms, self.last_time.saved)
         self.logs = LogManager(
@@ -52,9 +52,17 @@ class StoragePart:
     async def close(self, *, broker_epoch: int) -> None:
         await self.logs.close(broker_epoch=broker_epoch)
 
+    @property
+    def boot_id(self) -> str:
+        """The id by which the controller notices that this broker may have lost records.
+
+        A copy of a running broker's directory lacks records too, so each such copy changes the id.
+        """
+        return self._boot_id and self._boot_id + self.logs.copy_id
+
     def has_lost_power(self) -> bool:
-        """Whether the previous run may have ended with the loss of what was not synced."""
-        return self._page_cache_lost and not self.logs.was_clean
+        """Whether the newest records of the previous run may be lost, also because of a copy."""
+        return self.logs.is_live_copy or (self._page_cache_lost and not self.logs.was_clean)
 
     def _doubt_ms(self) -> int:
         value = self._context.value_now("clock.doubt.ms", "")
@@ -66,7 +74,7 @@ class StoragePart:
 
         Without it, a later start would rely on a page cache that is gone.
         """
-        disk, path, boot_id = self._context.world.disk, self._boot_id_file, self.boot_id.encode()
+        disk, path, boot_id = self._context.world.disk, self._boot_id_file, self._boot_id.encode()
         if disk.exists(path) and disk.read_file(path) == boot_id:
             return
         try:

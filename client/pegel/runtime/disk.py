@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterable, Sequence
 from queue import SimpleQueue
 from typing import Any, Generic, Protocol, TypeVar
 
+from pegel.runtime.file_identity import file_identity
 from pegel.runtime.output_buffer import unfilled
 
 T = TypeVar("T")
@@ -29,6 +30,8 @@ _IOV_MAX = 1024
 _ZEROS = 1 << 20
 # How macOS says that a file system, such as one on the network, has no F_FULLFSYNC.
 _NO_FULL_SYNC = (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL)
+# How SMB and the shared folders of virtual machines say that they do not have an operation.
+_UNSUPPORTED = (errno.EINVAL, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS)
 _RWF_NOWAIT: int = getattr(os, "RWF_NOWAIT", 0)
 
 
@@ -142,6 +145,10 @@ class Disk(Protocol):
         """When the file's content last changed, in ms since the Unix epoch."""
         ...
 
+    def identity(self, path: str) -> str:
+        """A word that stays the same for this file, and differs for each copy of it."""
+        ...
+
     def list_directory(self, path: str) -> list[str]:
         """Names in the directory, sorted."""
         ...
@@ -157,7 +164,10 @@ class Disk(Protocol):
     def sync_directory(self, path: str) -> None: ...
 
     def usage(self, path: str) -> tuple[int, int]:
-        """Total and free bytes of the file system that contains ``path``."""
+        """Total and free bytes of the file system that contains ``path``.
+
+        The total is 0 if the file system has no limit, or does not report one.
+        """
         ...
 
     def allocate(self, path: str, size: int) -> None:
@@ -454,6 +464,9 @@ class RealDisk:
     def modified_ms(self, path: str) -> int:
         return os.stat(path).st_mtime_ns // 1_000_000
 
+    def identity(self, path: str) -> str:
+        return file_identity(path)
+
     def list_directory(self, path: str) -> list[str]:
         return sorted(os.listdir(path))
 
@@ -473,11 +486,19 @@ class RealDisk:
         fd = os.open(path or ".", os.O_RDONLY | os.O_CLOEXEC)
         try:
             _sync(fd, os.fsync)
+        except SyncError as error:
+            if error.errno not in _UNSUPPORTED:
+                raise
         finally:
             os.close(fd)
 
     def usage(self, path: str) -> tuple[int, int]:
-        usage = shutil.disk_usage(path)
+        try:
+            usage = shutil.disk_usage(path)
+        except OSError as error:
+            if error.errno not in _UNSUPPORTED:
+                raise
+            return 0, 0
         return usage.total, usage.free
 
     def allocate(self, path: str, size: int) -> None:
@@ -505,9 +526,9 @@ class RealDisk:
             holder = _holder(fd)
             os.close(fd)
             raise LockedError(path, holder) from None
-        except OSError:
+        except OSError as error:
             os.close(fd)
-            raise
+            raise OSError(error.errno, error.strerror, path) from None
         return _FileLock(fd)
 
     def lock_holder(self, path: str) -> int | None:
@@ -530,7 +551,10 @@ class RealDisk:
 
 def _holder(lock: int) -> int:
     """The pid in a lock file; 0 if there is none."""
-    text = os.pread(lock, 32, 0).strip()
+    try:
+        text = os.pread(lock, 32, 0).strip()
+    except PermissionError:  # On SMB, a lock also keeps others from reading.
+        return 0
     return int(text) if text.isdigit() else 0
 
 

@@ -1,6 +1,7 @@
 """Retries disk operations after temporary shortages: of disk space, file descriptors or memory.
 
-The disk has not failed in these cases, so the operations are repeated later, in the same order.
+The same goes for a file that another program holds. The disk has not failed in these
+cases, so the operations are repeated later, in the same order.
 """
 
 from __future__ import annotations
@@ -24,7 +25,9 @@ T = TypeVar("T")
 
 # Disk full, quota exceeded, or file size limit of the process.
 NO_ROOM = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
-TEMPORARY = NO_ROOM | {errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.EINTR, errno.EAGAIN}
+# On SMB and in the shared folders of virtual machines: somebody has the file open.
+_BUSY = frozenset({errno.EBUSY, errno.ETXTBSY})
+TEMPORARY = NO_ROOM | _BUSY | {errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.EINTR, errno.EAGAIN}
 # Seconds between retries.
 RETRY_MIN, RETRY_MAX = 0.050, 1.0
 

@@ -50,10 +50,10 @@ class ReservedSpace:
         return self._held
 
     def give_back(self) -> bool:
-        """Delete the file to free its space; returns whether it existed."""
+        """Delete the file to free its space; returns whether that has happened."""
         self._held = False
         try:
             self._disk.remove(self._path)
-        except FileNotFoundError:
+        except OSError:
             return False
         return True

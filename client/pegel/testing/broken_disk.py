@@ -88,6 +88,9 @@ class BreakableDisk:
     def modified_ms(self, path: str) -> int:
         return self._disk.modified_ms(path)
 
+    def identity(self, path: str) -> str:
+        return self._disk.identity(path)
+
     def list_directory(self, path: str) -> list[str]:
         self.wait()
         return self._disk.list_directory(path)

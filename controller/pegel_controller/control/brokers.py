@@ -453,7 +453,10 @@ def _is_sole_replica(proposed: ProposedState, broker_id: int) -> bool:
 
 
 def _lost_data(old: BrokerState, request: RegisterBrokerRequest) -> bool:
-    """Whether the host has rebooted without a clean shutdown, and so may have lost records."""
+    """Whether the host has rebooted without a clean shutdown, and so may have lost records.
+
+    A broker also reports another boot id if it runs on a copy of its directory.
+    """
     return not request.clean_shutdown and (not request.boot_id or request.boot_id != old.boot_id)
 
 

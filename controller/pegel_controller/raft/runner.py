@@ -185,7 +185,7 @@ class RaftRunner:
         Raises:
             RaftError: the log is damaged in the middle. The message names the file and offset.
         """
-        found = await self._storage.recover()
+        found = await self._storage.recover(is_alone=set(self._voters) == {self.node_id})
         # The node gets its own random number generator, so that elections do not depend on who else
         # uses the shared generator.
         random = Random(self._world.random.getrandbits(64))

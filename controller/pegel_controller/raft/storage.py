@@ -54,14 +54,17 @@ class RaftStorage:
         self._room_timer: asyncio.TimerHandle | None = None
         self._stopped = False
 
-    async def recover(self) -> Recovered:
-        """Read the log, and give the directory an id if it has none. Raises RaftError, OSError."""
-        made = new_directory(self._random)
-        return await self._queue.submit(lambda: self._recover(made))
+    async def recover(self, *, is_alone: bool = False) -> Recovered:
+        """Read the log, and give the directory an id if it has none. Raises RaftError, OSError.
 
-    def _recover(self, made: bytes) -> Recovered:
+        For ``is_alone``, see ``WriteAheadLog.recover``.
+        """
+        made = new_directory(self._random)
+        return await self._queue.submit(lambda: self._recover(made, is_alone))
+
+    def _recover(self, made: bytes, is_alone: bool) -> Recovered:
         try:
-            found = self._with_reserved_space(self._wal.recover)
+            found = self._with_reserved_space(partial(self._wal.recover, is_alone=is_alone))
             if not found.hard_state.directory:
                 named = replace(found.hard_state, directory=made)
                 try:
@@ -161,7 +164,8 @@ class RaftStorage:
 
         def save() -> Snapshot:
             size = sum(map(len, pieces))
-            if size > SNAPSHOT_MARGIN and self._usage()[1] < size + SNAPSHOT_MARGIN:
+            total, free = self._usage() if size > SNAPSHOT_MARGIN else (0, 0)
+            if total and free < size + SNAPSHOT_MARGIN:
                 # Do not try to save the snapshot. It would fill the disk, and the log would then
                 # have to release its reserved space.
                 raise OSError(errno.ENOSPC, f"the disk has no room for its {size:,} bytes")

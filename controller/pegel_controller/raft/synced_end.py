@@ -7,6 +7,9 @@ note, recovery can tell the two cases apart.
 The note is written after each sync of the log, and is not synced itself. So the note can be behind
 the log, but never ahead. A missing or damaged note claims nothing. Earlier releases ignore the
 file, which only leaves the note further behind.
+
+In a copy of a running node's directory, the note can be ahead, because it was copied later. So the
+note also has the identity of its own file, which shows whether it was copied.
 """
 
 from __future__ import annotations
@@ -36,19 +39,29 @@ class SyncedEnd:
         self.path = f"{directory}/{FILE}"
         self._disk = disk
         self._file: File | None = None
+        self._identity = b""
 
     def read(self) -> Position:
         """Return the position up to which the log is known to have been synced."""
+        payload = self._payload()
+        return Position(*_POSITION.unpack_from(payload)) if payload else Position(0, 0)
+
+    def is_copy(self) -> bool:
+        """Whether the note was written to another file than the one that has it now."""
+        identity = self._payload()[_POSITION.size :]
+        return bool(identity) and identity != self._disk.identity(self.path).encode()
+
+    def _payload(self) -> bytes:
         data = self._disk.read_file(self.path) if self._disk.exists(self.path) else b""
-        payload = first_payload(data)
-        return Position(0, 0) if payload is None else Position(*_POSITION.unpack_from(payload))
+        return bytes(first_payload(data) or b"")
 
     def write(self, end: Position) -> None:
         """Note that the log is synced up to ``end``. After a failure, the note stays behind."""
         with suppress(OSError):
             if self._file is None:
                 self._file = self._disk.open(self.path, create=True)
-            self._file.write_at(0, frame(_POSITION.pack(*end)))
+                self._identity = self._disk.identity(self.path).encode()
+            self._file.write_at(0, frame(_POSITION.pack(*end) + self._identity))
 
     def remove(self) -> None:
         """Remove the note of an earlier log. The caller syncs the directory."""

@@ -12,9 +12,10 @@ All methods block; the runner calls them on its disk queues.
 
 from __future__ import annotations
 
+import logging
+import re
 import struct
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
 
@@ -27,8 +28,10 @@ from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.ready import HardState, Snapshot
 from pegel_controller.raft.synced_end import Position, SyncedEnd
-from pegel_controller.raft.voters import NO_DIRECTORY
+from pegel_controller.raft.voters import NO_DIRECTORY, Membership
 from pegel_controller.raft.wal_format import frame, scan
+
+_log = logging.getLogger("pegel.controller")
 
 DIRECTORY_FILE = "directory.id"
 _SEGMENT_SUFFIX = ".wal"
@@ -83,17 +86,20 @@ class WriteAheadLog:
         # segment can be deleted.
         self._last_indexes: dict[int, int] = {}
 
-    def recover(self) -> Recovered:
+    def recover(self, *, is_alone: bool = False) -> Recovered:
         """Read the stored state, and open the log for appending.
 
         If a crash has left an incomplete write at the end of the log (a torn tail), it is cut off.
+
+        ``is_alone`` means that the settings name no other voter. If the log names none either, a
+        copy of a running node's directory may lack its end, because no election depends on it.
 
         Raises:
             RaftError: there is damage other than a torn tail. The message gives its location, and
                 says what to do.
         """
         try:
-            return self._recover()
+            return self._recover(is_alone)
         except RaftError as error:
             self.close()
             raise RaftError(f"{error}. {self._advice(error)}") from None
@@ -110,20 +116,29 @@ class WriteAheadLog:
                 ". If the directory was copied from a running node, or if you have no backup, "
                 f"delete {self._synced_end.path} to accept the loss"
             )
+        elif self._synced_end.is_copy():
+            advice = (
+                "This directory is a copy. If you still have the original, stop its node, and copy "
+                f"it again into an empty directory. {advice}"
+            )
         return advice
 
-    def _recover(self) -> Recovered:
+    def _recover(self, is_alone: bool) -> Recovered:
         self._disk.make_directories(self._directory)
         names = self._disk.list_directory(self._directory)
         found = Recovered(snapshot=self._newest_snapshot(names))
-        numbers = sorted(
-            int(n.removesuffix(_SEGMENT_SUFFIX)) for n in names if n.endswith(_SEGMENT_SUFFIX)
-        )
+        numbers = [int(n.removesuffix(_SEGMENT_SUFFIX)) for n in _numbered(names, _SEGMENT_SUFFIX)]
         if numbers and numbers != list(range(numbers[0], numbers[-1] + 1)):
             missing = min(set(range(numbers[0], numbers[-1])).difference(numbers))
             raise RaftError(f"the metadata log lacks a segment: {self._segment_path(missing)}")
         if numbers or found.snapshot is not None:
             synced = self._synced_end.read()
+            if is_alone and self._is_short_copy(numbers, synced, found.snapshot):
+                _log.warning(
+                    "%s was copied from a running node: the last changes of the metadata are lost",
+                    self._directory,
+                )
+                synced = Position(0, 0)
             if synced.segment > max(numbers, default=0):
                 path = self._segment_path(synced.segment)
                 raise _LostEndError(f"the metadata log has lost its end: {path} is missing")
@@ -157,11 +172,42 @@ class WriteAheadLog:
             # but not yet synced.
             index = found.snapshot.index
             self.append(index + 1, (), None, sync=True, compacted=index)
-        for name in names:
-            # Remove any snapshot file that a crash has left half-written.
-            if name.endswith(f"{_SNAPSHOT_SUFFIX}.tmp"):
-                self._disk.remove(self._path(name))
+        # Remove any snapshot file that a crash has left half-written.
+        for name in _numbered(names, f"{_SNAPSHOT_SUFFIX}.tmp"):
+            self._remove(self._path(name))
         return found
+
+    def _is_short_copy(
+        self, numbers: Sequence[int], synced: Position, snapshot: Snapshot | None
+    ) -> bool:
+        """Whether this is a copy of a sole voter's log, taken before the copy of ``synced_end``."""
+        if not numbers or not self._synced_end.is_copy():
+            return False
+        found, entries, size = Recovered(), list[Entry](), 0
+        for number in numbers:
+            path = self._segment_path(number)
+            data = self._disk.read_file(path)
+            _replay_all(
+                scan(data, path, last_segment=number == numbers[-1])[0], path, entries, found
+            )
+            size = len(data)
+        memberships = [snapshot.membership] if snapshot else []
+        memberships += [
+            Membership.decode(e.data) for e in entries if e.kind == EntryKind.MEMBERSHIP
+        ]
+        is_sole_voter = not memberships or len(memberships[-1].voters) == 1
+        return is_sole_voter and Position(numbers[-1], size) < synced
+
+    def _remove(self, path: str) -> bool:
+        """Remove a file that is no longer needed. If that fails, the next snapshot tries again."""
+        try:
+            self._disk.remove(path)
+        except FileNotFoundError:
+            pass
+        except OSError as error:
+            _log.warning("an old file of the metadata log stays for now: %s", error)
+            return False
+        return True
 
     def append(
         self,
@@ -222,10 +268,9 @@ class WriteAheadLog:
         name = f"{snapshot.index:020d}{_SNAPSHOT_SUFFIX}"
         # Unlike ``+``, ``join`` releases the GIL while it copies.
         self._disk.write_file(self._path(name), b"".join((header, head, snapshot.data)))
-        for other in self._disk.list_directory(self._directory):
-            if other.endswith(_SNAPSHOT_SUFFIX) and other < name:
-                with suppress(FileNotFoundError):
-                    self._disk.remove(self._path(other))
+        for other in _numbered(self._disk.list_directory(self._directory), _SNAPSHOT_SUFFIX):
+            if other < name:
+                self._remove(self._path(other))
 
     def compact(self, index: int) -> None:
         """Remove the segments whose entries are all covered by a durable snapshot at ``index``."""
@@ -234,7 +279,8 @@ class WriteAheadLog:
                 # Stop at the first segment that is still needed, so that the remaining segments
                 # have no gaps.
                 break
-            self._disk.remove(self._segment_path(number))
+            if not self._remove(self._segment_path(number)):
+                break
             del self._last_indexes[number]
 
     def close(self) -> None:
@@ -300,17 +346,7 @@ class WriteAheadLog:
             )
         if not payloads and not last:
             raise RaftError(f"the metadata log's {path} is empty")
-        self._last_indexes[number] = 0
-        for payload in payloads:
-            try:
-                _replay(msgpack.unpackb(payload), entries, found)
-            except RaftError as error:
-                raise RaftError(f"{path}: {error}") from None
-            except Exception as error:  # the checksum is right, so this is not a torn write
-                raise RaftError(f"{path} has a record that cannot be decoded: {error!r}") from None
-            if entries:
-                top = max(self._last_indexes[number], entries[-1].index)
-                self._last_indexes[number] = top
+        self._last_indexes[number] = _replay_all(payloads, path, entries, found)
         if last:
             # Write the segment again, because the data just read may exist only in the page cache.
             # The process may have been killed before its sync, or the sync may have failed. Another
@@ -341,7 +377,7 @@ class WriteAheadLog:
                 file.close()
 
     def _newest_snapshot(self, names: Sequence[str]) -> Snapshot | None:
-        snapshots = sorted(n for n in names if n.endswith(_SNAPSHOT_SUFFIX))
+        snapshots = _numbered(names, _SNAPSHOT_SUFFIX)
         if not snapshots:
             return None
         path = self._path(snapshots[-1])
@@ -355,6 +391,28 @@ class WriteAheadLog:
         if magic != _SNAPSHOT_MAGIC or crc32c(body, crc32c(data[8:24])) != crc:
             raise RaftError(f"{path} is damaged: its checksum does not match")
         return Snapshot.decode(index, term, body)
+
+
+def _numbered(names: Sequence[str], suffix: str) -> list[str]:
+    """Return the log's own files with this suffix, in order, without those like ``._NAME``."""
+    return sorted(name for name in names if re.fullmatch(r"[0-9]{20}" + re.escape(suffix), name))
+
+
+def _replay_all(
+    payloads: Sequence[bytes], path: str, entries: list[Entry], found: Recovered
+) -> int:
+    """Apply the records of one segment, and return the highest index that the log has reached."""
+    highest = 0
+    for payload in payloads:
+        try:
+            _replay(msgpack.unpackb(payload), entries, found)
+        except RaftError as error:
+            raise RaftError(f"{path}: {error}") from None
+        except Exception as error:  # the checksum is right, so this is not a torn write
+            raise RaftError(f"{path} has a record that cannot be decoded: {error!r}") from None
+        if entries:
+            highest = max(highest, entries[-1].index)
+    return highest
 
 
 def _replay(record: list[object], entries: list[Entry], found: Recovered) -> None:

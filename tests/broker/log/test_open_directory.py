@@ -126,6 +126,7 @@ def test_only_folders_that_a_broker_renamed_are_removed_or_reported(disk):
         "/logs/do-not-delete-0",
     ):
         disk.make_directories(folder)
+    disk.write_file(segment("do-not-delete", 0), b"")
     opened = start(disk)
     assert (opened.to_remove, opened.set_aside) == ([deleted], [stray])
     assert [log.folder for log in opened.logs] == [

@@ -36,6 +36,7 @@ FILES = {
     "identity": ("log/meta.properties", 0),
     "log-id": ("log/metadata-log-id", 0),
     "incarnations": ("log/incarnations.json", 0),
+    "copy-check": ("log/copy-check", 0),
     "controllers": ("controllers.json", 0),
     "configured-controllers": ("configured-controllers.json", 0),
     "removed-brokers": ("brokers.json", 0),

@@ -38,7 +38,7 @@ CAUSES: Mapping[str, str] = {
     Reason.DISK_STALLED: "its disk did not respond, so it could not acknowledge writes",
     Reason.QUORUM_RECOVERED: "the quorum was recovered after the loss of most controllers",
     Reason.PAGE_CACHE_LOST: (
-        "its host restarted or a disk was replaced, so it may have lost records"
+        "its host restarted, or its disk was replaced or restored, so it may have lost records"
     ),
     Reason.LOG_DIRECTORY_FAILED: "its log directory failed",
     Reason.REPLICA_FAILED: "its files are damaged",

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from functools import partial
 from itertools import chain, islice
 from random import Random
@@ -30,10 +31,12 @@ from pegel_broker.log.checkpoint_files import (
 )
 from pegel_broker.log.directory.check_turns import CheckTurns
 from pegel_broker.log.directory.flush_timer import FlushTimer
+from pegel_broker.log.directory.folder_moves import FolderMoves
+from pegel_broker.log.directory.leftovers import Leftovers
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.directory.save_turns import SaveTurns
 from pegel_broker.log.directory.set_aside import SetAsideFolders
-from pegel_broker.log.segments.segment import remove_if_there, write_tail
+from pegel_broker.log.segments.segment import write_tail
 from pegel_broker.log.state import LogState
 
 # Kafka: replica.high.watermark.checkpoint.interval.ms.
@@ -71,7 +74,9 @@ class DirectoryCheckpoints:
         self.syncs = FlushTimer(directory.clock.monotonic)
         self.saves = SaveTurns(directory)
         self.checks = CheckTurns()
-        self.set_aside = SetAsideFolders(directory)
+        self.leftovers = Leftovers(directory)
+        self.set_aside = SetAsideFolders(directory, self.leftovers)
+        self._moves = FolderMoves(directory.disk)
         self._random = random
         self.logs: dict[tuple[str, int], LogState] = {}
         # This maps each log that could not be loaded to its offset in each checkpoint file. Each
@@ -130,13 +135,16 @@ class DirectoryCheckpoints:
             for path, rows in contents:
                 disk.write_file(path, encode_offsets(sorted(rows)))
 
+        def end_deleting() -> None:
+            with suppress(OSError):  # The next deletion or start tries again.
+                disk.remove(f"{self.directory.path}/{DELETING_FILE}")
+
         def written(_result: None) -> None:
             for key in unnamed:
                 self._named.pop(key, None)
             if self._is_deleting and whole and not (self._named or self._dirty_files):
                 self._is_deleting = False
-                remove = partial(remove_if_there, disk, f"{self.directory.path}/{DELETING_FILE}")
-                self.directory.run("background", remove, makes_room=True)
+                self.directory.run("background", end_deleting, makes_room=True)
             if done is not None:
                 done(None)
 
@@ -307,7 +315,7 @@ class DirectoryCheckpoints:
         """Rename a log's directory. All renames in one event loop turn share one sync.
 
         Once the rename is synced, ``done`` is called with an argument that says whether ``target``
-        exists. If the rename fails, ``done`` is not called.
+        exists. If the file system refuses the rename, that may take until open files are closed.
         """
         self._renames.append((folder, target, done))
         if len(self._renames) == 1:
@@ -319,22 +327,33 @@ class DirectoryCheckpoints:
         are_listed = bool(self._named)
         self._is_deleting |= are_listed
 
-        def rename() -> list[bool]:
+        def rename() -> list[bool | None]:
             if are_listed:  # After a crash, the folders must not look as if they had vanished.
                 note_deleting(disk, path)
-            for folder, target, _done in renames:
-                if disk.exists(folder):
-                    disk.rename(folder, target)
-            there = [disk.exists(target) for _folder, target, _done in renames]
+            there = [
+                disk.exists(target) if self._moves.rename(folder, target) else None
+                for folder, target, _done in renames
+            ]
             if any(there):
                 disk.sync_directory(path)
             return there
 
-        def renamed(there: list[bool]) -> None:
-            for (_folder, _target, done), is_there in zip(renames, there, strict=True):
-                done(is_there)
+        def renamed(there: list[bool | None]) -> None:
+            for (folder, target, done), is_there in zip(renames, there, strict=True):
+                if is_there is None:
+                    self._finish_move(folder, target, done)
+                else:
+                    done(is_there)
 
         self.directory.run("background", rename, renamed, makes_room=True)
+
+    def _finish_move(self, folder: str, target: str, done: Callable[[bool], None]) -> None:
+        self.leftovers.remove(
+            folder,
+            partial(self._moves.finish, folder, target),
+            partial(done, True),
+            is_awaited=lambda: any(log.folder == folder for log in self.logs.values()),
+        )
 
     def forget(self, log: LogState) -> None:
         """Rewrite the checkpoint files without ``log``, which was deleted."""
@@ -359,6 +378,7 @@ class DirectoryCheckpoints:
         self.syncs.stop()
         self.saves.stop()
         self.checks.stop()
+        self.leftovers.stop()
         for timer in (self._timer, self._files_handle, self._awaited_handle):
             if timer is not None:
                 timer.cancel()

@@ -105,9 +105,10 @@ class DiskReserve:
     def look(self, total: int, free: int, unwritten: int) -> None:
         """Update the free space and the reserve from a new measurement of the disk.
 
-        ``unwritten`` is the number of bytes that were accepted but are not written yet.
+        ``unwritten`` is the number of bytes that were accepted but are not written yet. A disk
+        without a size (``total`` is 0) is full only when it rejects a write.
         """
-        self.free = float(free - unwritten)
+        self.free = float(free - unwritten) if total else inf
         self.reserve = reserve_of(total, self._setting)
         for gate, floor in ((self._clients, self.reserve), (self._own, self.reserve // 2)):
             gate.floor, gate.margin = floor, self.reserve // 4

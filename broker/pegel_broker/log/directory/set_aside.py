@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from pegel_broker.log.directory.leftovers import Leftovers
 from pegel_broker.log.directory.log_directory import LogDirectory
 
 # The broker checks this often (in seconds) whether the operator has removed the folders that were
@@ -14,7 +15,8 @@ CHECK_INTERVAL = 1.0
 class SetAsideFolders:
     """The paths of the folders that were set aside. The broker reports them in its heartbeats."""
 
-    def __init__(self, directory: LogDirectory) -> None:
+    def __init__(self, directory: LogDirectory, leftovers: Leftovers) -> None:
+        self._leftovers = leftovers
         self._directory = directory
         self._paths: dict[str, None] = {}
         self._check_at = 0.0
@@ -33,7 +35,7 @@ class SetAsideFolders:
             disk.sync_directory(directory.path)
 
         if path in self._paths:
-            directory.run("background", remove, lambda _: is_gone.set(), makes_room=True)
+            self._leftovers.remove(path, remove, is_gone.set)
             await is_gone.wait()
             self._paths.pop(path, None)
 

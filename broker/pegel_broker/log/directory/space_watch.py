@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
+from math import isfinite
 from typing import Protocol
 
 from pegel.runtime import Clock
@@ -111,7 +112,7 @@ class SpaceWatch:
                 Event(
                     "disk_full" if full else "disk_has_room",
                     dir=self._directory.path,
-                    free_bytes=int(room.free),
+                    free_bytes=int(room.free) if isfinite(room.free) else "unknown",
                     reserve_bytes=room.reserve,
                     advice="writes are refused until you delete topics or records, "
                     "or enlarge the disk"

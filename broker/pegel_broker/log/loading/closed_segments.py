@@ -23,7 +23,9 @@ from pegel_broker.log.segments.index_lookup import has_time, indexed_batch, inde
 from pegel_broker.log.segments.segment import Segment
 
 
-def load_from_indexes(disk: Disk, segment: Segment, file: File, needed_end: int) -> bool:
+def load_from_indexes(
+    disk: Disk, segment: Segment, file: File, needed_end: int, *, is_copy: bool = False
+) -> bool:
     """Take the segment's timestamps from its indexes. Returns False if those have to be rebuilt.
 
     The last entry of each index is compared with the batches. If the batches are damaged, the log
@@ -32,6 +34,8 @@ def load_from_indexes(disk: Disk, segment: Segment, file: File, needed_end: int)
     Raises:
         CorruptLogError: the batches are intact, but end below the offset ``needed_end``. Compaction
             keeps the last batch of a segment, so the file was cut or the next segment has vanished.
+            In a copy, they must not end above that offset either: compaction has then merged the
+            next segment into this one, and the next segment's file is out of date.
     """
     offsets = _last_entry(disk, segment.path(OFFSET_INDEX_SUFFIX), OFFSET_ENTRY_SIZE)
     times = _last_entry(disk, segment.path(TIME_INDEX_SUFFIX), TIME_ENTRY_SIZE)
@@ -47,14 +51,15 @@ def load_from_indexes(disk: Disk, segment: Segment, file: File, needed_end: int)
         segment.first_timestamp = read_header(file.read(0, HEADER_SIZE)).newest_ms
     segment.max_timestamp, newest_at = last_time_entry(times)
     end, newest_ms = _scan_end(segment, file, position, checksums=False)
-    if end.problem is None and end.next_offset < needed_end:
+    overlaps = is_copy and end.next_offset > needed_end
+    if end.problem is None and (end.next_offset < needed_end or overlaps):
         end, _ = _scan_end(segment, file, position, checksums=True)
         if end.problem is None:
             raise CorruptLogError(
                 segment.path(),
                 end.position,
                 f"the segment ends at offset {end.next_offset}, the next one begins at "
-                f"{needed_end}: a file is missing or was cut",
+                f"{needed_end}: a file {'is out of date' if overlaps else 'is missing or was cut'}",
             )
     if segment.max_timestamp < max(newest_ms, 0):
         return False

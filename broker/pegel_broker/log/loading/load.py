@@ -36,6 +36,7 @@ from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs
 from pegel_broker.log.loading.closed_segments import load_from_indexes
 from pegel_broker.log.loading.epoch_check import check_epoch_order, epochs_are_of_log, epochs_of_log
 from pegel_broker.log.loading.transaction_indexes import load_aborted
+from pegel_broker.log.log_folders import is_log_file
 from pegel_broker.log.producers.producer_state import ProducerTable
 from pegel_broker.log.producers.replay import ProducerReplay
 from pegel_broker.log.progress import LoadProgress
@@ -48,6 +49,7 @@ from pegel_broker.log.segments.segment import (
     SWAP_SUFFIX,
     Segment,
     read_if_there,
+    remove_leftover,
     remove_segment_files,
     save_unsaved,
     take_unsaved,
@@ -66,9 +68,9 @@ class LoadOptions(NamedTuple):
     """What is known about a log before it is loaded.
 
     If ``clean`` is true, the last run ended with a clean shutdown, so everything is synced. If
-    ``gaps`` is true, offsets may be missing because of compaction. The attributes that are offsets
-    come from the checkpoint files. Such an attribute is 0 if its checkpoint file does not list the
-    log.
+    ``gaps`` is true, offsets may be missing because of compaction. If ``is_copy`` is true, the
+    directory was copied since the last run. The attributes that are offsets come from the
+    checkpoint files. Such an attribute is 0 if its checkpoint file does not list the log.
     """
 
     clean: bool
@@ -80,6 +82,17 @@ class LoadOptions(NamedTuple):
     gaps: bool = False
     index_interval_bytes: int = 4096
     now_ms: int = 0
+    is_copy: bool = False
+
+    @property
+    def reached(self) -> int:
+        """The highest offset that the log is known to have reached."""
+        return max(self.recovery_point, self.high_watermark)
+
+    @property
+    def may_end_early(self) -> bool:
+        """Whether the broker was running during the copy, so that the checkpoints may be newer."""
+        return self.is_copy and not self.clean
 
 
 @dataclass(slots=True)
@@ -250,10 +263,11 @@ class _Loader:
         # that records are missing.
         if end == first:
             end = start
-        if end < options.recovery_point:
-            raise self._ends_early(f"was synced up to {options.recovery_point}")
-        if end < options.high_watermark and not options.page_cache_lost:
-            raise self._ends_early(f"was committed up to {options.high_watermark}")
+        if not options.may_end_early:
+            if end < options.recovery_point:
+                raise self._ends_early(f"was synced up to {options.recovery_point}")
+            if end < options.high_watermark and not options.page_cache_lost:
+                raise self._ends_early(f"was committed up to {options.high_watermark}")
         if options.log_start_offset > first:
             self._check_start()
         if self._log_end_offset < start:
@@ -295,8 +309,8 @@ class _Loader:
         for name in self._disk.list_directory(self._folder):
             if (marked := marked_offset(name)) is not None:
                 files[_MARKERS].append(marked)
-            elif name.endswith(_LEFTOVERS):
-                self._disk.remove(f"{self._folder}/{name}")
+            elif name.endswith(_LEFTOVERS) and is_log_file(name):
+                remove_leftover(self._disk, f"{self._folder}/{name}")
             elif parsed := parse_segment_name(name):
                 offset, suffix = parsed
                 files[suffix].append(offset)
@@ -304,7 +318,12 @@ class _Loader:
         # with the same base offset would use them.
         indexed = {offset for suffix in INDEX_SUFFIXES for offset in files[suffix]}
         for offset in sorted(indexed.difference(files[LOG_SUFFIX])):
-            remove_segment_files(self._disk, Segment(self._folder, offset, 0))
+            orphan = Segment(self._folder, offset, 0)
+            if offset < min(files[LOG_SUFFIX], default=0):  # as retention leaves them
+                for suffix in INDEX_SUFFIXES:
+                    remove_leftover(self._disk, orphan.path(suffix))
+            else:
+                remove_segment_files(self._disk, orphan)
         return files
 
     def _check_first_segment(self) -> None:
@@ -395,7 +414,7 @@ class _Loader:
             # The log is empty, so a wrong start offset cannot hide any batch.
             return
         start, mark = options.log_start_offset, options.high_watermark
-        torn = options.page_cache_lost or not (options.recovery_point or mark)
+        torn = options.page_cache_lost or options.is_copy or not (options.recovery_point or mark)
         # The high watermark is 0 if its checkpoint was lost.
         if start > (mark or end) if options.clean else start > end and not torn:
             file = f"{self._folder.rpartition('/')[0]}/{LOG_START_FILE}"
@@ -422,7 +441,9 @@ class _Loader:
                 segment.doubtful = segment.size > 0
                 if following is None or not (options.clean or following.base_offset <= saved):
                     index = saved_index(self._disk, segment)
-                elif load_from_indexes(self._disk, segment, file, following.base_offset):
+                elif load_from_indexes(
+                    self._disk, segment, file, following.base_offset, is_copy=options.is_copy
+                ):
                     continue
                 else:
                     index = SegmentIndex()
@@ -526,13 +547,17 @@ class _Loader:
         if number == 0 and end.position == 0:
             # The very first batch is invalid. Offsets below the log start do not count as missing.
             next_offset = max(next_offset, self._log_start_offset)
-        if recovery.is_damage(
+        # A copy of a growing file may end anywhere, even within what the original had synced. But a
+        # gap in a copy is no torn write: the segments after it may be the only current ones.
+        is_copied_end = options.may_end_early and end.cut_short and following is None
+        is_copied_gap = options.is_copy and (end.problem is None or end.cut_short) and valid_after
+        if not (is_copied_end and not valid_after) and recovery.is_damage(
             next_offset=next_offset,
             recovery_point=2**63 - 1 if options.clean else options.recovery_point,
             high_watermark=options.high_watermark,
             valid_after=valid_after,
             cut_short=end.cut_short,
-            page_cache_lost=options.page_cache_lost,
+            page_cache_lost=options.page_cache_lost and not is_copied_gap,
         ):
             why = recovery.evidence(
                 next_offset=next_offset,

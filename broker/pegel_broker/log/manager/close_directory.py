@@ -32,6 +32,7 @@ async def close_directory(
     """
     checkpoints.saves.stop()
     checkpoints.checks.stop()
+    checkpoints.leftovers.stop()
     await checkpoints.directory.stop_retrying()
     logs = [log for log in logs if log.offline is None]
     waiting = [log.truncation.done for log in logs if log.truncation is not None]

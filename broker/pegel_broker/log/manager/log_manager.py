@@ -133,7 +133,7 @@ class LogManager:
                 raise error
         self._checkpoints = all_checkpoints
         for checkpoints, opened in zip(all_checkpoints, self._opened, strict=True):
-            self._folders[checkpoints] = FolderNames(self._world.disk, opened.path)
+            self._folders[checkpoints] = FolderNames(self._world.disk, opened.path, opened.foreign)
             checkpoints.directory.space.look()
             checkpoints.directory.stats.recovery_seconds = self._world.clock.monotonic() - began
             for number, found in enumerate(opened.logs, 1):
@@ -154,8 +154,7 @@ class LogManager:
             for path in opened.set_aside:
                 checkpoints.set_aside.add(path)
             for path in opened.to_remove:
-                remove = partial(checkpoints.directory.disk.remove_tree, path)
-                checkpoints.directory.run("background", remove, makes_room=True)
+                checkpoints.leftovers.remove_folder(path)
 
     @property
     def loading(self) -> str:
@@ -239,6 +238,16 @@ class LogManager:
     def was_clean(self) -> bool:
         """Whether every directory was shut down cleanly in the previous run."""
         return all(opened.clean for opened in self._opened)
+
+    @property
+    def is_live_copy(self) -> bool:
+        """Whether a directory was copied since the previous run, which had not ended cleanly."""
+        return any(opened.is_live_copy for opened in self._opened)
+
+    @property
+    def copy_id(self) -> str:
+        """A text that changes with each such copy, and is empty if there has never been one."""
+        return "".join(opened.copy_id for opened in self._opened)
 
     @property
     def last_broker_epoch(self) -> int:

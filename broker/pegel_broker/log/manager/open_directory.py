@@ -5,17 +5,17 @@ from __future__ import annotations
 import logging
 import uuid
 from collections.abc import Mapping
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from pegel.runtime.disk import Disk, Lock, LockedError
-from pegel.runtime.disk_retry import lacks_room
+from pegel.runtime.disk_retry import lacks_room, unless_full
 from pegel.runtime.log_events import Event
 from pegel.runtime.reserved_space import ReservedSpace
 from pegel_broker.log.checkpoint_files import (
     CLEAN_SHUTDOWN_FILE,
     CLEANER_FILE,
-    DELETED_DIRECTORY_SUFFIX,
     DELETING_FILE,
     HIGH_WATERMARK_FILE,
     LOCK_FILE,
@@ -28,11 +28,11 @@ from pegel_broker.log.checkpoint_files import (
     decode_offsets,
     decode_properties,
     decode_uuid,
+    directory_name,
     encode_offsets,
     encode_properties,
     encode_uuid,
-    parse_directory_name,
-    renamed_directory_ending,
+    renamed_directory_name,
 )
 from pegel_broker.log.directory.checkpointing import note_deleting
 from pegel_broker.log.errors import CorruptLogError, LogDirectoryError
@@ -42,10 +42,17 @@ from pegel_broker.log.loading.load import (
     load_log,
     read_topic_id,
 )
+from pegel_broker.log.loading.stale_segments import find_stale, segment_bases, set_aside
+from pegel_broker.log.log_folders import has_logs
+from pegel_broker.log.manager.copy_check import read_origin, write_origin
+from pegel_broker.log.manager.find_folders import find_folders
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments.segment import read_if_there
 
 _log = logging.getLogger("pegel.broker")
+
+# The checkpoints that say how far a log has reached.
+_ENDS = (HIGH_WATERMARK_FILE, RECOVERY_POINT_FILE)
 
 
 class Identity(NamedTuple):
@@ -95,7 +102,8 @@ class FoundLog:
 class OpenedDirectory:
     """A directory with its logs.
 
-    ``to_remove`` lists the folders of deleted logs that a crash left behind.
+    ``to_remove`` lists the folders of deleted logs that a crash left behind. For
+    ``copy_id``, see ``Origin``, and for ``foreign``, see ``Folders``.
     """
 
     path: str
@@ -106,6 +114,10 @@ class OpenedDirectory:
     logs: list[FoundLog] = field(default_factory=list)
     to_remove: list[str] = field(default_factory=list)
     set_aside: list[str] = field(default_factory=list)
+    foreign: list[str] = field(default_factory=list)
+    # Whether this is the first start of a copy whose broker had not stopped cleanly.
+    is_live_copy: bool = False
+    copy_id: str = ""
     # The logs that are listed in the checkpoint files.
     checkpointed: set[tuple[str, int]] = field(default_factory=set)
     # The names of the checkpoint files that were damaged, and have to be written again.
@@ -160,11 +172,17 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
     were_offline: frozenset[tuple[str, int]] = frozenset()
     if mark is not None:
         opened.broker_epoch, were_offline = decode_clean_shutdown(mark)
+    is_copy, opened.copy_id = read_origin(disk, path)
+    if is_copy and not opened.clean:
+        opened.is_live_copy, opened.copy_id = True, options.new_directory_id.hex
+        reason = "its broker had not stopped cleanly, so the newest records may be missing"
+        _log.warning(Event("log_directory_copied", dir=path, reason=reason))
     checkpoints = {
         name: _read_offsets(disk, opened, name)
         for name in (RECOVERY_POINT_FILE, HIGH_WATERMARK_FILE, LOG_START_FILE, CLEANER_FILE)
     }
     opened.checkpointed.update(*checkpoints.values())
+    opened.was_deleting = disk.exists(f"{path}/{DELETING_FILE}")
     # After a clean shutdown, the cluster assumes that this broker has lost no records. So missing
     # records count as damage, even if the host has restarted since. They also do if the recovery
     # points are unknown, because the records may have been synced.
@@ -175,21 +193,14 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
     def offsets_of(key: tuple[str, int]) -> dict[str, int]:
         return {file: rows[key] for file, rows in checkpoints.items() if key in rows}
 
-    names, progress = disk.list_directory(path), options.progress
-    progress.logs = sum(parse_directory_name(name) is not None for name in names)
-    for name in names:
-        folder = f"{path}/{name}"
-        ending = renamed_directory_ending(name)
-        if ending == DELETED_DIRECTORY_SUFFIX:
-            opened.to_remove.append(folder)
-        elif ending == STRAY_DIRECTORY_SUFFIX:
-            opened.set_aside.append(folder)
-        parsed = parse_directory_name(name)
-        if parsed is None:
-            continue
-        named = offsets_of(parsed)
+    folders = find_folders(disk, path, expected=() if opened.was_deleting else opened.checkpointed)
+    opened.to_remove, opened.set_aside = folders.deleted, folders.set_aside
+    opened.foreign = folders.foreign
+    options.progress.logs = len(folders.logs)
+    for folder, key in folders.logs.items():
+        named = offsets_of(key)
         load_options = LoadOptions(
-            clean=opened.clean and parsed not in were_offline,
+            clean=opened.clean and key not in were_offline,
             log_start_offset=named.get(LOG_START_FILE, 0),
             recovery_point=named.get(RECOVERY_POINT_FILE, 0),
             high_watermark=named.get(HIGH_WATERMARK_FILE, 0),
@@ -198,35 +209,68 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
             gaps=options.gaps,
             index_interval_bytes=options.index_interval,
             now_ms=options.now_ms,
+            is_copy=is_copy and (opened.is_live_copy or key not in were_offline),
         )
         loaded: LoadedLog | DamagedLog
+        if stale := find_stale(disk, folder, load_options.reached):
+            unique = options.new_directory_id.int
+            target = f"{path}/{renamed_directory_name(*key, unique, STRAY_DIRECTORY_SUFFIX)}"
+            set_aside(disk, folder, stale, target)
+            opened.set_aside.append(target)
         try:
-            loaded = load_log(disk, folder, load_options, progress)
+            loaded = load_log(disk, folder, load_options, options.progress)
+            _report_lost_end(key, loaded, load_options)
         except CorruptLogError as error:
-            loaded = DamagedLog(error, read_topic_id(disk, folder), named)
-        opened.logs.append(FoundLog(*parsed, folder, loaded))
-        progress.logs_loaded = len(opened.logs)
-    with_records = {
-        key
-        for name in (HIGH_WATERMARK_FILE, RECOVERY_POINT_FILE)
-        for key, offset in checkpoints[name].items()
-        if offset
-    }
-    gone = with_records.difference((log.topic, log.partition) for log in opened.logs)
-    opened.was_deleting = DELETING_FILE in names
-    if gone and page_cache_lost:
-        # A power failure explains these logs too, even if this run ends before its next checkpoint.
+            loaded = _damaged(disk, folder, error, named, load_options)
+        opened.logs.append(FoundLog(*key, folder, loaded))
+        options.progress.logs_loaded = len(opened.logs)
+    with_records = {key for name in _ENDS for key, offset in checkpoints[name].items() if offset}
+    gone = with_records.difference(folders.logs.values())
+    if gone and (page_cache_lost or opened.is_live_copy):
+        # That explains these logs too, even if this run ends before its next checkpoint.
+        if not opened.was_deleting:
+            for key in sorted(gone):
+                _log.warning(
+                    Event("records_missing", partition=directory_name(*key), offsets="all")
+                )
         opened.was_deleting = True
         note_deleting(disk, path)
     elif opened.clean or not opened.was_deleting:
         opened.vanished = {key: offsets_of(key) for key in sorted(gone)}
-    _lower_high_watermarks(disk, path, checkpoints[HIGH_WATERMARK_FILE], opened.logs)
+    for name in _ENDS:
+        _lower_checkpoint(disk, path, name, checkpoints[name], opened.logs)
+    # A copy must not count twice. Any other directory can do without the file on a full disk.
+    with nullcontext() if is_copy else unless_full():
+        write_origin(disk, path, opened.copy_id)
     if mark is not None:
         # Remove the clean-shutdown file before the logs change, and sync the removal. Otherwise the
         # file could reappear after a crash of the host, and the next start would skip recovery.
         disk.remove(f"{path}/{CLEAN_SHUTDOWN_FILE}")
         disk.sync_directory(path)
     return opened
+
+
+def _report_lost_end(key: tuple[str, int], loaded: LoadedLog, options: LoadOptions) -> None:
+    end = loaded.contents.log_end_offset
+    if end < options.reached:
+        offsets = f"{end} to at least {options.reached - 1}"
+        _log.warning(Event("records_missing", partition=directory_name(*key), offsets=offsets))
+
+
+def _damaged(
+    disk: Disk, folder: str, error: CorruptLogError, named: dict[str, int], options: LoadOptions
+) -> DamagedLog:
+    if options.is_copy:
+        problem = (
+            f"{error.problem}; the directory is a copy, and may mix files from different times: "
+            "delete nothing, and copy it again from the stopped broker into an empty directory"
+        )
+        error = CorruptLogError(error.path, error.position, problem, error.offsets)
+    if options.may_end_early:
+        # Once the operator has dealt with the damage, the log must not count as too short.
+        last = max(segment_bases(disk.list_directory(folder)), default=0)
+        named = named | {name: min(named[name], last) for name in _ENDS if name in named}
+    return DamagedLog(error, read_topic_id(disk, folder), named)
 
 
 def _check_identity(disk: Disk, path: str, options: OpenOptions) -> uuid.UUID:
@@ -238,7 +282,7 @@ def _check_identity(disk: Disk, path: str, options: OpenOptions) -> uuid.UUID:
     cluster_id, node_id = options.identity
     data = read_if_there(disk, file)
     if data is None:
-        if any(parse_directory_name(name) for name in disk.list_directory(path)):
+        if has_logs(disk, path):
             raise LogDirectoryError(path, f"it contains logs, but no {META_PROPERTIES_FILE}")
         properties = {
             "version": "1",
@@ -282,20 +326,24 @@ def _read_offsets(disk: Disk, opened: OpenedDirectory, name: str) -> dict[tuple[
         return {}
 
 
-def _lower_high_watermarks(
-    disk: Disk, path: str, checkpointed: dict[tuple[str, int], int], logs: list[FoundLog]
+def _lower_checkpoint(
+    disk: Disk, path: str, name: str, checkpointed: dict[tuple[str, int], int], logs: list[FoundLog]
 ) -> None:
-    """Lower the checkpointed high watermarks of logs that lost records in a host crash.
+    """Lower a checkpoint for the logs that lost records in a host crash or a copy.
 
     This has to happen before any log grows. Otherwise, if the process later crashed during a write,
-    recovery would find records missing below the old high watermark, and would treat the torn write
-    as damage.
+    recovery would find records missing below the old offset, and would treat the torn write as
+    damage.
     """
     rows = dict(checkpointed)
     for log in logs:
-        key = (log.topic, log.partition)
-        if isinstance(log.loaded, LoadedLog) and key in rows:
-            rows[key] = min(rows[key], log.loaded.high_watermark)
+        key, loaded = (log.topic, log.partition), log.loaded
+        if key not in rows:
+            continue
+        if isinstance(loaded, DamagedLog):
+            rows[key] = loaded.checkpointed[name]
+        else:
+            rows[key] = min(rows[key], loaded.contents.log_end_offset)
     if rows != checkpointed:
         content = encode_offsets([(*key, at) for key, at in sorted(rows.items())])
-        disk.write_file(f"{path}/{HIGH_WATERMARK_FILE}", content)
+        disk.write_file(f"{path}/{name}", content)

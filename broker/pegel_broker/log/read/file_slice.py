@@ -86,7 +86,7 @@ class FileSlice:
     def read(self, start: int, size: int, done: Callable[[Buffer | SliceLostError], None]) -> None:
         """Queue a read of ``size`` bytes. ``done`` gets the bytes, or the error.
 
-        Any error that is not temporary takes the directory offline.
+        Any lasting error of the disk takes the directory offline.
         """
 
         def on_read(outcome: DiskResult[bytes]) -> None:
@@ -95,7 +95,7 @@ class FileSlice:
                     problem = f"{type(outcome.error).__name__}: {outcome.error}"
                     if is_temporary(outcome.error):
                         self._directory.on_shortage(outcome.error)
-                    else:
+                    elif not self._reads.is_removed_file(self._segment, outcome.error):
                         self._directory.fail(problem)
                     raise SliceLostError(problem)
                 self._ensure_readable()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 from collections.abc import Callable
 from typing import TypeVar
 
@@ -12,6 +13,7 @@ from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.errors import CorruptLogError, LogError, MissingSegmentError
 from pegel_broker.log.read.damage import note_damage, segment_of
+from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.state import LogState
 
 T = TypeVar("T")
@@ -84,6 +86,14 @@ class ReadQueue:
         if self._state.is_damage_lasting:
             error.code = ErrorCode.CORRUPT_MESSAGE
         return error
+
+    def is_removed_file(self, segment: Segment, error: BaseException) -> bool:
+        """Whether a read has failed only because the log has removed the segment's file.
+
+        In the shared folders of virtual machines, an open file may not outlive its name.
+        """
+        is_gone = isinstance(error, OSError) and error.errno in (errno.ENOENT, errno.ESTALE)
+        return is_gone and (self._state.deleted or not self._state.segments.has(segment))
 
     def _judge(self, error: BaseException) -> LogError:
         if isinstance(error, MissingSegmentError) and not segment_of(self._state, error):

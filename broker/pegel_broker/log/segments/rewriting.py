@@ -35,9 +35,10 @@ from pegel_broker.log.segments.segment import (
     SWAP_SUFFIX,
     Segment,
     open_segment,
-    remove_if_there,
+    remove_leftover,
     remove_segment_files,
     remove_snapshots,
+    replace_file,
     write_tail,
 )
 
@@ -225,7 +226,7 @@ class SegmentWriter:
         """Remove what was written."""
         self.close()
         for suffix in (*INDEX_SUFFIXES, LOG_SUFFIX):
-            remove_if_there(self._disk, self.segment.path(suffix + CLEANED_SUFFIX))
+            remove_leftover(self._disk, self.segment.path(suffix + CLEANED_SUFFIX))
 
     def swap(self, stale_snapshots: Sequence[int], is_deleted: Callable[[], bool]) -> None:
         """Replace the old files with the finished ones; runs in the read queue.
@@ -255,4 +256,4 @@ class SegmentWriter:
 
     def _rename(self, source: str, target: str) -> None:
         if self._disk.exists(source):
-            self._disk.rename(source, target)
+            replace_file(self._disk, source, target)

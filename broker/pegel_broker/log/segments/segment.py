@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import errno
+import logging
 from collections.abc import Iterable, Iterator
 
 from pegel.runtime.disk import Disk, File
@@ -23,6 +25,8 @@ from pegel_broker.log.segments.index import (
 )
 from pegel_broker.log.segments.reading import MisreadError
 
+_log = logging.getLogger("pegel.broker")
+
 # Compaction writes its files with the suffix ``.cleaned``. Once a file is complete and about to
 # replace others, it gets the suffix ``.swap``.
 CLEANED_SUFFIX = ".cleaned"
@@ -35,6 +39,7 @@ INDEX_SUFFIXES = (
     TIME_INDEX_SUFFIX,
 )
 _NOT_CUT = 2**63 - 1
+_HELD = (errno.EACCES, errno.EPERM, errno.EBUSY, errno.ETXTBSY)
 
 
 class Segment:
@@ -135,6 +140,32 @@ def read_if_there(disk: Disk, path: str) -> bytes | None:
 def remove_if_there(disk: Disk, path: str) -> None:
     with contextlib.suppress(FileNotFoundError):
         disk.remove(path)
+
+
+def remove_leftover(disk: Disk, path: str) -> None:
+    """Remove a file that does no harm if it stays until the next start."""
+    try:
+        remove_if_there(disk, path)
+    except OSError as error:
+        _log.warning("a file that is no longer needed stays for now: %s", error)
+
+
+def replace_file(disk: Disk, source: str, target: str) -> None:
+    """Rename ``source`` over ``target``. The next start must be able to finish this.
+
+    SMB does not replace a file that is open, but can rename it.
+    """
+    try:
+        disk.rename(source, target)
+    except OSError as error:
+        if error.errno not in _HELD or not disk.exists(target):
+            raise
+        aside = f"{target}.deleted"
+        while disk.exists(aside):  # An earlier version of the file may still be open.
+            aside += ".deleted"
+        disk.rename(target, aside)
+        disk.rename(source, target)
+        remove_leftover(disk, aside)
 
 
 def sync_path(disk: Disk, path: str) -> None:

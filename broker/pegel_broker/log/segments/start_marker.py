@@ -12,10 +12,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from contextlib import suppress
 
 from pegel.runtime.disk import Disk
 from pegel.runtime.disk_retry import unless_full
-from pegel_broker.log.segments.segment import remove_if_there
 
 _NAME = re.compile(r"before-(\d{20})\.deleted\Z")
 
@@ -36,6 +36,7 @@ def mark_start(disk: Disk, folder: str, base_offset: int, *, replaces: Iterable[
     ``replaces`` has the offsets of the earlier markers.
     """
     for offset in replaces:
-        remove_if_there(disk, f"{folder}/{marker_name(offset)}")
+        with suppress(OSError):  # The highest marker counts, and the next start removes the others.
+            disk.remove(f"{folder}/{marker_name(offset)}")
     with unless_full():
         disk.open(f"{folder}/{marker_name(base_offset)}", create=True).close()

@@ -39,7 +39,6 @@ def remove_directory(
     ``keeps_files`` is true.
     """
     directory = checkpoints.directory
-    disk = directory.disk
     _collect_if_due()
     checkpoints.forget(state)
     segments = list(state.segments.all)
@@ -62,7 +61,7 @@ def remove_directory(
         if there and keeps_files:
             checkpoints.set_aside.add(target)
         elif there:
-            directory.run("background", lambda: disk.remove_tree(target), makes_room=True)
+            checkpoints.leftovers.remove_folder(target)
         if not done.done():
             done.set_result(None)
 

@@ -41,7 +41,7 @@ class LogStart:
     ``on_log_start()`` is called whenever the start offset has moved.
     """
 
-    __slots__ = ("_checkpoints", "_directory", "_on_log_start", "_state", "_writer")
+    __slots__ = ("_checkpoints", "_directory", "_on_log_start", "_state", "_unremoved", "_writer")
 
     def __init__(
         self,
@@ -55,6 +55,9 @@ class LogStart:
         self._writer = writer
         self._checkpoints = checkpoints
         self._directory = checkpoints.directory
+        # The removed segments whose files may still exist. If one file cannot be removed, the later
+        # ones stay too, because a restart would otherwise find a gap.
+        self._unremoved: list[Segment] = []
 
     def begin_at(self, offset: int) -> None:
         """Delete everything below ``offset``."""
@@ -215,11 +218,12 @@ class LogStart:
         disk = directory.disk
         for segment in gone:
             directory.handles.drop_reader(segment)
+        unremoved = self._unremoved = [*self._unremoved, *gone]
 
         def remove() -> None:
             if state.deleted:
                 return
-            for segment in gone:
+            for segment in unremoved:
                 remove_segment_files(disk, segment)
             remove_snapshots(disk, state.folder, stale)
 
@@ -236,17 +240,18 @@ class LogStart:
             mark_start(disk, kept.folder, kept.base_offset, replaces=[gone[0].base_offset])
             disk.sync_directory(kept.folder)
 
-        def removed(_result: None) -> None:
+        def released(_result: None) -> None:
+            self._checkpoints.leftovers.remove(
+                gone[0].path(), remove, removed, is_awaited=lambda: state.truncation is not None
+            )
+
+        def removed() -> None:
+            self._unremoved = [s for s in self._unremoved if s.base_offset >= kept.base_offset]
             state.removals -= 1
             self._writer.look_idle()
 
         state.removals += 1
-        directory.run(
-            "write",
-            release,
-            lambda _result: directory.run("background", remove, removed, makes_room=True),
-            makes_room=True,
-        )
+        directory.run("write", release, released, makes_room=True)
 
 
 def _offset_before(disk: Disk, segment: Segment, offsets: range, position_max: int) -> int:

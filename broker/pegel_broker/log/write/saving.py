@@ -229,12 +229,23 @@ class LogSaver:
     def _remove(self, snapshots: list[int]) -> None:
         state, directory = self._state, self._checkpoints.directory
 
-        def remove() -> None:
-            if not state.deleted:
-                remove_snapshots(directory.disk, state.folder, snapshots)
+        # A snapshot that stays is listed again, so that a truncation or the next save removes it.
+        def remove() -> list[int]:
+            try:
+                if not state.deleted:
+                    remove_snapshots(directory.disk, state.folder, snapshots)
+            except OSError as error:
+                _log.warning("an old producer snapshot stays for now: %s", error)
+                paths = {offset: snapshot_path(state.folder, offset) for offset in snapshots}
+                return [offset for offset, path in paths.items() if directory.disk.exists(path)]
+            return []
+
+        def removed(left: list[int]) -> None:
+            if left:
+                state.segments.snapshots = sorted({*state.segments.snapshots, *left})
 
         if snapshots:
-            directory.run("background", remove)
+            directory.run("background", remove, removed)
 
     def expire_producers(self, until_ms: int) -> None:
         """In the background, forget the producers that wrote nothing after this time."""

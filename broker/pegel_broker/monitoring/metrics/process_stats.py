@@ -118,7 +118,7 @@ class ProcessStats:
 
         def answered(future: asyncio.Future[tuple[int, int]]) -> None:
             self._asked.discard(path)
-            if not future.cancelled() and future.exception() is None:
+            if not future.cancelled() and future.exception() is None and future.result()[0]:
                 self.disk_usage[path] = future.result()
 
         queue.submit(lambda: disk.usage(path)).add_done_callback(answered)

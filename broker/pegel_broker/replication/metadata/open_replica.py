@@ -34,7 +34,8 @@ def drop_log(
     of its records.
     """
     topic = image.topics_by_id.get(log.topic_id)
-    if topic is None or log.partition >= len(topic.partitions):
+    # Under another name, the folder is a copy that somebody has made.
+    if topic is None or topic.name != log.topic or log.partition >= len(topic.partitions):
         keeps_files = log.topic_id not in image.removed_topics
     else:
         leader_epoch = topic.partitions[log.partition].leader_epoch
