@@ -18,6 +18,7 @@ _EXPECTED = (
     (r"deploy/test_image\.py", "run make image"),
     (r"client/suite/.*\[kafka", "what only Pegel has|this system has"),
     (r"interop/test_clients\.py", "needs brokers that may be killed"),
+    (r"process/test_data_directories\.py", "/dev/fuse"),
     (r"process/test_lifecycle\.py", "nohup"),
     (r"runtime/test_alarm\.py", "needs time namespaces"),
 )

@@ -13,7 +13,8 @@ from random import Random
 from typing import Any
 
 from dev.simulation.cluster.kernel import Scheduler, SimLoop
-from dev.support.memory_disk import MemoryDisk, MemoryNode
+from dev.support.disk_habits import DiskWithHabits
+from dev.support.memory_disk import MemoryNode
 from pegel.runtime.disk import DiskResult
 from pegel_broker.node.storage_part import BOOT_ID_PATH
 
@@ -26,7 +27,7 @@ class KilledError(BaseException):
     """The process died during a disk call; ``except Exception`` must not catch this."""
 
 
-class SimDisk(MemoryDisk):
+class SimDisk(DiskWithHabits):
     """The file system of a machine.
 
     Attributes:
@@ -83,6 +84,7 @@ class SimDisk(MemoryDisk):
     def end_process(self) -> None:
         """The process was killed without a power loss: the page cache stays, locks are released."""
         self.locks.clear()
+        self.between_runs()
 
     def lose_power(self, boot_id: str) -> None:
         torn = self._torn_sectors() if self.torn else {}
@@ -99,6 +101,7 @@ class SimDisk(MemoryDisk):
             if node is not None and len(node.data) <= start:
                 node.data += bytes(start - len(node.data)) + data
                 node.durable = bytes(node.data)
+        self.between_runs()
         self.boot(boot_id)
 
     def _torn_sectors(self) -> dict[str, tuple[int, bytes]]:

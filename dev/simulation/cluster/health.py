@@ -145,7 +145,7 @@ def _segments(cluster: Cluster) -> Iterator[tuple[int, str, str]]:
             continue
         for path in machine.disk.files:
             folder, _, name = path.removeprefix(f"{LOGS}/").rpartition("/")
-            if name.endswith(".log") and not folder.endswith("-delete"):
+            if name.endswith(".log") and name[0].isdigit() and not folder.endswith("-delete"):
                 yield n, folder, name
 
 

@@ -26,6 +26,7 @@ from dev.simulation.cluster.disasters import disaster_of, run_disaster
 from dev.simulation.cluster.epochs import Group, has_epochs
 from dev.simulation.cluster.expiring_topic import create_expiring, write_expiring
 from dev.simulation.cluster.faults import Fault
+from dev.simulation.cluster.file_systems import draw_habits, hold_files, recreate_topic
 from dev.simulation.cluster.health import (
     compare_files,
     out_of_reach,
@@ -120,6 +121,7 @@ class Report:
     healed_in: float = 0.0
     trace: list[str] = field(default_factory=list)
     damaged: Counter[str] = field(default_factory=Counter)  # see ``BitRot.kinds``
+    habits: Counter[str] = field(default_factory=Counter)  # see ``DiskWithHabits.shown``
 
 
 class _Run:
@@ -128,6 +130,8 @@ class _Run:
     ) -> None:
         shape = bit_rot.with_checks(draw_shape(seed), small_segments=rots)
         self.cluster = cluster = Cluster(seed, shape, trace)
+        for machine in cluster.nodes.values():
+            machine.disk.habits = draw_habits(seed)
         self.checker = Checker(cluster)
         cluster.look = self.checker.step
         self.observer = Observer(cluster)
@@ -193,6 +197,10 @@ class _Run:
         loop, client, r = cluster.client("work-2")
         cluster.complete(loop, create_expiring(cluster, client), READY_WITHIN)
         tasks.append(loop.start(write_expiring(cluster, client, r)))
+        if draw_habits(cluster.seed):
+            loop, client, r = cluster.client("work-1")
+            tasks.append(loop.start(hold_files(cluster, r)))
+            tasks.append(loop.start(recreate_topic(cluster, client, r)))
         if self.rot is not None:
             self.rot.schedule()
         schedule(cluster, self.chosen)
@@ -446,6 +454,7 @@ def _simulate(seed: int, only: Sequence[int] | None, trace: Trace, *, rots: bool
         run.healed_in,
         cluster.trace.lines,
         Counter() if run.rot is None else run.rot.kinds,
+        sum((machine.disk.shown for machine in cluster.nodes.values()), Counter()),
     )
 
 

@@ -295,6 +295,35 @@ async def test_a_response_that_cannot_be_completed_closes_its_connection() -> No
         await _assert_nothing_is_held(node)
 
 
+async def test_a_segment_that_is_cut_during_a_response_is_damaged() -> None:
+    async with unhurried_node() as node:
+        await _fill(node)
+        client, log = await _slow_client(node), _log(node)
+        await _begin(node, client)
+        del log.checkpoints.directory.disk.files[log.segments[0].path()].data[-100:]
+        with pytest.raises((asyncio.IncompleteReadError, ConnectionResetError)):
+            await client.frame()
+        assert "the file is shorter than it was" in log.finding
+
+
+async def test_an_open_file_that_does_not_outlive_its_topic_is_no_failed_disk() -> None:
+    def stale(call: str, path: str) -> None:
+        if call == "read" and "/t-0/" in path:
+            raise OSError(errno.ESTALE, "Stale file handle")
+
+    async with unhurried_node() as node:
+        await _fill(node)
+        client, log = await _slow_client(node), _log(node)
+        await _begin(node, client)
+        directory = log.checkpoints.directory
+        directory.disk.cached = False
+        await log.delete()
+        directory.disk.fault = stale
+        with pytest.raises((asyncio.IncompleteReadError, ConnectionResetError)):
+            await client.frame()
+        assert directory.offline is None
+
+
 async def test_a_disk_that_fails_during_a_response_ends_it() -> None:
     def fail(call: str, path: str) -> None:
         if call == "read":

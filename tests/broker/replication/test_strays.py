@@ -150,3 +150,12 @@ async def test_a_replica_that_is_replaced_keeps_its_old_files() -> None:
         assert member.log.log_end_offset == 0
         await drain()
         assert (_files(member), _files(replicas.members[1])) == ({"damaged", ""}, {""})
+
+
+async def test_a_copy_of_a_folder_under_another_name_is_not_deleted() -> None:
+    manager = await Harness().manager()
+    log = manager.create("saved-by-hand", 0, TOPIC_ID)
+    log.append_as_leader(batch(), 0, NOW)
+    await settle(log)
+    drop_log(manager, _image(TOPIC_ID, epoch=0), log)
+    await until(manager.set_aside)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import shutil
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -44,3 +45,34 @@ def test_without_nonblocking_reads_only_a_tmpfs_is_read_in_the_event_loop(
         assert file.read_nowait(2, 3) == (None if has_device else b"234")
     assert file.read_nowait(8, 3) is None  # the disk queue finds the end of the file
     file.close()
+
+
+def test_a_file_keeps_its_identity_and_a_copy_gets_another(tmp_path: Path) -> None:
+    real, path = disk.RealDisk(), tmp_path / "file"
+    path.write_bytes(b"content")
+    identity = real.identity(str(path))
+    path.chmod(0o600)
+    os.utime(path, (1, 1))
+    path = path.rename(tmp_path / "renamed")
+    assert real.identity(str(path)) == identity
+    assert real.identity(str(shutil.copy2(path, tmp_path / "copy"))) != identity
+
+
+@pytest.mark.parametrize("code", [errno.EINVAL, errno.ENOSYS, errno.EIO])
+def test_a_missing_operation_is_no_failure(
+    code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refuse(*_: object) -> None:
+        raise OSError(code, os.strerror(code))
+
+    monkeypatch.setattr(disk, "_full_sync", refuse)
+    monkeypatch.setattr(os, "statvfs", refuse)
+    real, path = disk.RealDisk(), str(tmp_path)
+    if code == errno.EIO:
+        with pytest.raises(disk.SyncError):
+            real.sync_directory(path)
+    else:
+        real.sync_directory(path)
+        assert real.usage(path) == (0, 0)
+    with pytest.raises(disk.SyncError):  # Records must not pass for synced.
+        real.open(f"{path}/file", create=True).sync()

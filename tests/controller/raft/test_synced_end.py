@@ -71,3 +71,25 @@ def test_a_note_that_is_behind_the_log_is_harmless():
     disk, log, _ = written(synced=1)
     log.close()
     assert recover(disk).entries == ENTRIES
+
+
+def copy_with_a_later_note(voters):
+    disk, log, _ = written(synced=3)
+    members = Entry(4, 1, EntryKind.MEMBERSHIP, Membership(voters).encode())
+    log.append(None, [members], None, sync=True)
+    early = disk.read_file(SEGMENT)
+    log.append(None, [Entry(5, 1, EntryKind.COMMAND, b"later")], None, sync=True)
+    disk.write_file(SEGMENT, early)
+    with pytest.raises(RaftError, match="has lost its end"):  # The note is still the original.
+        WriteAheadLog(disk, "/raft", 1 << 20).recover(is_alone=True)
+    disk.write_file(NOTE, disk.read_file(NOTE))
+    return disk
+
+
+def test_only_a_sole_voter_accepts_a_copy_that_lacks_its_end():
+    for voters, is_alone in ((1,), False), ((1, 2, 3), True):
+        log = WriteAheadLog(copy_with_a_later_note(voters), "/raft", 1 << 20)
+        with pytest.raises(RaftError, match="has lost its end"):
+            log.recover(is_alone=is_alone)
+    log = WriteAheadLog(copy_with_a_later_note((1,)), "/raft", 1 << 20)
+    assert len(log.recover(is_alone=True).entries) == 4

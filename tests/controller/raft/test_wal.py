@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.support.disk_habits import DiskWithHabits, Habit
 from dev.support.memory_disk import MemoryDisk
 from pegel.runtime.disk import RealDisk
 from pegel_controller.raft.errors import RaftError
@@ -298,3 +299,20 @@ def test_a_gap_between_entries_is_an_error() -> None:
     log.append(None, [_entry(1, 1), _entry(3, 1)], None, sync=True)
     with pytest.raises(RaftError, match=r"2\.wal"):
         _reopened(disk)
+
+
+def test_foreign_files_and_refused_removals_do_no_harm() -> None:
+    disk = DiskWithHabits(Habit.COMPANIONS, Habit.SCANNED)
+    log = WriteAheadLog(disk, "/raft", 1)
+    log.recover()
+    for index in range(1, 6):
+        log.append(None, [Entry(index, 1, EntryKind.COMMAND, b"change")], None, sync=True)
+        log.save_snapshot(Snapshot(index, 1, Membership((1,)), b"state"))
+        log.compact(index)
+        log.close()
+        disk.between_runs()
+        log = WriteAheadLog(disk, "/raft", 1)
+        assert log.recover().snapshot.index == index
+    assert not disk.exists(f"/raft/{1:020d}.wal")
+    assert not disk.exists(f"/raft/{1:020d}.snapshot")
+    assert disk.exists(f"/raft/._{1:020d}.snapshot")

@@ -12,6 +12,7 @@ import pytest
 
 from dev.simulation.cluster.campaign import COMMAND
 from dev.simulation.cluster.disk import SimDisk
+from dev.simulation.cluster.file_systems import ALWAYS_HABITS_FROM
 from dev.simulation.cluster.simulate import shrink, simulate
 from dev.support.tiers import quick_first
 
@@ -101,6 +102,13 @@ def test_random_histories_keep_all_guarantees_when_event_loops_write_themselves(
 ) -> None:
     monkeypatch.setattr(SimDisk, "at_once", True)
     assert not simulate(seed).violations
+
+
+@pytest.mark.parametrize("number", quick_first(range(30), quick=0, ci=4))
+def test_random_histories_keep_all_guarantees_on_other_file_systems(number: int) -> None:
+    report = simulate(ALWAYS_HABITS_FROM + number)
+    assert not report.violations
+    assert report.habits
 
 
 @pytest.mark.long

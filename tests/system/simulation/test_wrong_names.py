@@ -11,6 +11,7 @@ from unittest.mock import patch
 import pytest
 
 from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT, Cluster, Shape
+from dev.simulation.cluster.disk import HANGS
 from dev.simulation.cluster.names import OTHER_PROGRAM, UNUSED_ADDRESS, Answer
 from dev.simulation.cluster.plan import WRONG_NAMES_FROM
 from dev.simulation.cluster.simulate import simulate
@@ -239,6 +240,18 @@ def test_a_controller_that_nobody_can_call_hands_over_before_it_fences(to: str |
             told.pass_time(0.02)
             assert not any(broker.fenced for broker in told.cluster.image().brokers.values())
         assert told.cluster.active_controller() not in {active, None}
+
+
+def test_a_controller_that_nobody_can_call_passes_over_a_voter_that_cannot_lead() -> None:
+    with story() as told:
+        active = told.cluster.active_controller()
+        stuck, healthy = sorted({1, 2, 3} - {active})
+        told.cluster.nodes[stuck].disk.slow = HANGS
+        told.run(told.client.admin.create_topic("u", assignment={0: [healthy]}))
+        _mislead(told, active, Answer(UNUSED_ADDRESS))
+        _reset_calls(told, {stuck, healthy}, active)
+        told.pass_time(5.0)
+        assert told.cluster.active_controller() == healthy
 
 
 def test_a_new_pod_that_wins_an_election_does_not_fence_the_last_reachable_broker() -> None:
