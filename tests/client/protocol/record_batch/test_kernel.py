@@ -118,5 +118,5 @@ def test_a_kernel_from_another_source_is_not_used(monkeypatch, tmp_path):
     edited = tmp_path / "kernel.c"
     edited.write_bytes(kernel._SOURCE.read_bytes() + b"\n")
     monkeypatch.setattr(kernel, "_SOURCE", edited)
-    with pytest.warns(RuntimeWarning, match="has changed since it was compiled.*make install"):
+    with pytest.warns(UserWarning, match="has changed since it was compiled.*make install"):
         assert kernel._load() is reference

@@ -50,17 +50,19 @@ def _load() -> ModuleType:
         compiled = importlib.import_module("_pegel_kernel")
     except ModuleNotFoundError:
         return reference
+    except ImportError as error:
+        return _without_kernel(f"its C kernel cannot be loaded ({error})")
     # An editable installation keeps its kernel when the checkout changes. Tools that bundle a
     # program may leave the source out.
     if _SOURCE.exists() and zlib.crc32(_SOURCE.read_bytes()) != compiled.SOURCE_CHECKSUM:
-        warnings.warn(
-            f"{_SOURCE} has changed since it was compiled, so Pegel uses slower Python code in "
-            "its place. Install Pegel again, for example with `make install`.",
-            RuntimeWarning,
-            stacklevel=1,
-        )
-        return reference
+        return _without_kernel(f"{_SOURCE} has changed since it was compiled")
     return compiled
+
+
+def _without_kernel(reason: str) -> ModuleType:
+    advice = "Install Pegel again, for example with `make install`."
+    warnings.warn(f"Pegel uses slower Python code, because {reason}. {advice}", stacklevel=1)
+    return reference
 
 
 _loaded = _load()

@@ -35,6 +35,7 @@ UNLIMITED: Final = 2**63 - 1
 
 _INT64_MIN: Final = -(2**63)
 _CODEC_MASK: Final = 0x07
+_NULL: Final = 1  # a length of -1, in zigzag encoding
 
 # Offset delta, timestamp delta, key, whether the value is null, and where the record starts and
 # ends.
@@ -230,74 +231,88 @@ def walk(
         IndexError: ``data`` ends within a record.
         ValueError: a record is malformed.
     """
+    # Numbers keep their zigzag encoding: twice the number, and odd if it is negative. Most have one
+    # byte, and a call for each of those would double the time.
     earliest, latest = UNLIMITED, _INT64_MIN
     consecutive = has_keys = True
     for number in range(count):
         start = at
-        length, body = _read_varint(data, at, 32)
-        time, at = _read_varint(data, body + 1, 64)  # after the unused attributes
-        delta, at = _read_varint(data, at, 32)
-        if not 0 <= delta <= last_delta:
+        if (length := data[at]) > 0x7F:
+            length, at = _read_long(data, at, 32)
+        body = at + 1
+        at += 2  # The attributes are unused.
+        if (time := data[at]) > 0x7F:
+            time, at = _read_long(data, at, 64)
+        at += 1
+        if (delta := data[at]) > 0x7F:
+            delta, at = _read_long(data, at, 32)
+        if delta & 1 or delta >> 1 > last_delta:
             raise ValueError("an offset is outside its batch")
-
-        key_size, key_at = _read_varint(data, at, 32)
-        if key_size < -1:
+        at += 1
+        if (key_size := data[at]) > 0x7F:
+            key_size, at = _read_long(data, at, 32)
+        if key_size & 1 and key_size != _NULL:
             raise ValueError("a key has a negative length")
-        key_end = key_at + key_size if key_size > 0 else key_at
-        value_size, at = _read_varint(data, key_end, 32)
-        if value_size < -1:
+        key_at = at + 1
+        at = key_end = key_at + (key_size >> 1)
+        if (value_size := data[at]) > 0x7F:
+            value_size, at = _read_long(data, at, 32)
+        if value_size & 1 and value_size != _NULL:
             raise ValueError("a value has a negative length")
-        headers, at = _read_varint(data, at + value_size if value_size > 0 else at, 32)
-        if headers:
-            at = _skip_headers(data, at, headers)
-        if length != at - body:
+        at += 1 + (value_size >> 1)
+        at = _skip_headers(data, at) if data[at] else at + 1
+        if length != 2 * (at - body):
             raise ValueError("a record's length and its fields differ")
 
+        time = (time >> 1) ^ -(time & 1)
         if time < earliest:  # noqa: PLR1730 (``min`` would be a call)
             earliest = time
         if time > latest:  # noqa: PLR1730
             latest = time
-        consecutive = consecutive and delta == number
-        has_keys = has_keys and key_size >= 0
+        if delta >> 1 != number:
+            consecutive = False
+        if key_size == _NULL:
+            has_keys = False
         if found is not None:
-            key = None if key_size < 0 else data[key_at:key_end]
-            found.append((delta, time, key, value_size < 0, start, at))
+            key = None if key_size == _NULL else data[key_at:key_end]
+            found.append((delta >> 1, time, key, value_size == _NULL, start, at))
     return at, earliest, latest, consecutive, has_keys
 
 
-def _skip_headers(data: bytes, at: int, count: int) -> int:
-    """Check a record's headers, and return the position after them."""
-    if count < 0:
+def _skip_headers(data: bytes, at: int) -> int:
+    """Check a record's headers, whose number is at ``at``, and return the position after them."""
+    if (count := data[at]) > 0x7F:
+        count, at = _read_long(data, at, 32)
+    if count & 1:
         raise ValueError("the number of headers is negative")
-    for _ in range(count):
-        size, at = _read_varint(data, at, 32)
-        if size < 0:
+    at += 1
+    for _ in range(count >> 1):
+        if (size := data[at]) > 0x7F:
+            size, at = _read_long(data, at, 32)
+        if size & 1:
             raise ValueError("a header has no name")
-        size, at = _read_varint(data, at + size, 32)
-        if size < -1:
+        at += 1 + (size >> 1)
+        if (size := data[at]) > 0x7F:
+            size, at = _read_long(data, at, 32)
+        if size & 1 and size != _NULL:
             raise ValueError("the value of a header has a negative length")
-        at += max(size, 0)
+        at += 1 + (size >> 1)
     if at > len(data):
         raise IndexError
     return at
 
 
-def _read_varint(data: bytes, at: int, bits: int) -> tuple[int, int]:
-    """Return the signed number of 32 or 64 bits at ``at``, and the position after it."""
-    byte = data[at]
+def _read_long(data: bytes, at: int, bits: int) -> tuple[int, int]:
+    """Return a varint of several bytes, in zigzag encoding, and the position of its last byte."""
+    number, byte = data[at] - 0x80, data[at + 1]
     if byte < 0x80:
-        return (byte >> 1) ^ -(byte & 1), at + 1
-    folded, shift = byte & 0x7F, 7
-    while True:
+        return number + byte * 0x80, at + 1
+    for shift in range(7, bits, 7):
         at += 1
-        byte = data[at]
-        folded |= (byte & 0x7F) << shift
-        if byte < 0x80:
-            break
-        shift += 7
-        if shift >= bits:
-            raise ValueError("a number is out of range")
-    # The smallest number of 64 bits is refused too, because it cannot be negated.
-    if folded >> bits or folded == 2**64 - 1:
-        raise ValueError("a number is out of range")
-    return (folded >> 1) ^ -(folded & 1), at + 1
+        number |= (data[at] & 0x7F) << shift
+        if data[at] < 0x80:
+            # The smallest number of 64 bits is refused too, because it cannot be negated.
+            if number >> bits or number == 2**64 - 1:
+                break
+            return number, at
+    raise ValueError("a number is out of range")
