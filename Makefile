@@ -13,11 +13,6 @@ PYTEST := $(BIN)/python -m pytest --dist worksteal -q
 REAL := (java or prometheus or browser)
 # Each takes minutes, most of them waiting for MirrorMaker's timeouts.
 MIRROR_MAKER_TESTS := tests/system/interop/test_java_mirror.py
-QUICK_TESTS := tests/controller/raft tests/controller/control tests/controller/metadata tests/broker/log \
-	tests/broker/replication tests/broker/coordinator tests/client/protocol tests/system/simulation/test_scripted.py
-QUICK_MARKERS := not (process or long or nightly or java or prometheus or browser or monitoring)
-# pytest exits with 5 if it has selected no test.
-QUICK_HINT = { code=$$?; test $$code != 5 || echo "No quick test matches. Slower tests run with: make test"; exit $$code; }
 
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile)
@@ -31,14 +26,13 @@ $(INSTALLED): pyproject.toml $(KERNEL)
 	$(BIN)/python -m compileall -q -j 0 client tools controller broker bench deploy
 	@touch $@
 
-# With what `make test` needs.
+# With what `make test` needs. Python compiles the few of these modules that are ever imported.
 $(TESTABLE): $(INSTALLED) $(LOCKED)
 	$(BIN)/python -m pip install --quiet --upgrade 'pip>=25.1'
-	$(BIN)/python -m pip install --quiet $(WHEELS) --group test
-	$(BIN)/python -m compileall -q -j 0 dev tests
+	$(BIN)/python -m pip install --quiet --no-compile $(WHEELS) --group test
 	@touch $@
 
-# With all development tools. Python compiles the few of their modules that are ever imported.
+# With all development tools.
 $(STAMP): $(TESTABLE)
 	$(BIN)/python -m pip install --quiet --no-compile $(WHEELS) --group dev
 	@touch $@
@@ -59,6 +53,11 @@ $(VENV)/.compiled: $(TESTABLE)
 	@find tests -name 'test_*.py' | sort | xargs -n 200 -P $(WORKERS) $(BIN)/python -m pytest --collect-only -q > /dev/null || true
 	@touch $@
 
+$(VENV)/.everyday: $(TESTABLE)
+	@echo "compiling the everyday tests, once"
+	@$(BIN)/python -m pytest --collect-only -q -m everyday > /dev/null || true
+	@touch $@
+
 ##@ Every day
 
 demo: $(INSTALLED) ## stream the standard library through three brokers, kill a leader, and check that nothing is lost
@@ -72,11 +71,11 @@ up: $(INSTALLED) ## run a three-broker cluster on port 9092 until Ctrl-C
 monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Grafana, if installed); FETCH=1 unpacks Debian's packages; ARGS=--help
 	@exec $(BIN)/python -m grafana.monitor $(if $(FETCH),--fetch) $(ARGS)
 
-quick: $(TESTABLE) ## run the tests of the core that start no process, in under a minute (ARGS='-k raft')
-	@$(BIN)/python -m pytest -n 2 --dist worksteal -q -m '$(QUICK_MARKERS)' -o testpaths='$(QUICK_TESTS)' $(ARGS) || $(QUICK_HINT)
+test: $(if $(ARGS),$(STAMP),$(VENV)/.everyday) ## test the core, and each feature with real processes, in three minutes; or run pytest with ARGS=tests/broker/log
+	$(PYTEST) -n $(WORKERS) $(if $(ARGS),$(ARGS),-m everyday)
 
-test: $(if $(ARGS),$(STAMP),$(VENV)/.compiled) ## run the first tier of tests, which covers every feature; or pytest with ARGS=tests/broker/log
-	$(PYTEST) -n $(WORKERS) $(if $(ARGS),$(ARGS),-m 'not (ci or nightly)')
+quick: $(VENV)/.everyday ## run the part of `make test` that starts no process (ARGS='-k raft')
+	@$(PYTEST) -n 2 -m 'everyday and not (process or interop)' $(ARGS)
 
 lint: site ## check formatting, rules, types, and the links of the manual
 	$(BIN)/ruff format --check .
@@ -139,8 +138,11 @@ WITHOUT_PROGRAMS = $(PYTEST) -n $(WORKERS) -m '$(1) and not ($(REAL) or monitori
 WITH_PROGRAMS = $(BIN)/python -m dev.install_programs java prometheus browser \
 	&& $(PYTEST) -n 2 -m '$(1) and $(REAL) and not monitoring' --ignore $(MIRROR_MAKER_TESTS)
 
-test-ci: $(STAMP) $(VENV)/.compiled ## run the second tier: more cases, the compiled build, upgrades and real programs (needs Java, Maven and Chromium)
-	$(call WITHOUT_PROGRAMS,ci and not nightly)
+test-first-tier: $(VENV)/.compiled ## run the whole first tier, which needs nothing but Python
+	$(PYTEST) -n $(WORKERS) -m 'not (ci or nightly)'
+
+test-ci: $(STAMP) $(VENV)/.compiled ## run the rest of the first tier, and the second: more cases, the compiled build, upgrades and real programs (needs Java, Maven and Chromium)
+	$(call WITHOUT_PROGRAMS,not (everyday or nightly))
 	$(call WITH_PROGRAMS,ci and not nightly)
 
 test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, new seeds and campaigns (also needs Go, npm, PostgreSQL, Patroni, systemd-nspawn, etcd and root)

@@ -1,1 +1,1 @@
-"""Plants small bugs in the modules of ``modules.txt``, and sees whether ``make test`` notices."""
+"""Plants small bugs in the modules of ``modules.txt``, and sees whether the first tier notices."""

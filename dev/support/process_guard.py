@@ -1,6 +1,6 @@
 """A pytest plugin that fails a test which starts a process without having a marker for that.
 
-``make quick`` relies on the marker ``process``, and so does ``steady_time``.
+``make test`` relies on the marker ``process``, and so does ``steady_time``.
 """
 
 from __future__ import annotations

@@ -58,6 +58,7 @@ def _each_flip(h: Harness, log: PartitionLog, path: str, wanted=lambda _at: True
 
 @pytest.mark.parametrize("policy", ["delete", pytest.param("compact", marks=pytest.mark.ci)])
 @pytest.mark.parametrize("segment", [0, -1])
+@pytest.mark.slow
 async def test_a_check_finds_a_change_of_any_byte(policy: str, segment: int) -> None:
     h = Harness()
     _, log = await _stored(h, policy)
