@@ -188,8 +188,8 @@ class ClosingWait:
         )
         return max(0.0, end - self._loop.time())
 
-    async def until(self, work: Awaitable[object]) -> bool:
-        """Await ``work``; cancel it and return False when it is time to give up."""
+    async def until(self, work: Callable[[], Awaitable[object]]) -> bool:
+        """Run ``work``; cancel it and return False when it is time to give up."""
         limit = asyncio.timeout(None)
         timer: asyncio.Handle
 
@@ -205,7 +205,7 @@ class ClosingWait:
         timer = self._loop.call_soon(look)
         try:
             async with limit:
-                await work
+                await work()
         except TimeoutError:
             if not limit.expired():
                 raise

@@ -395,7 +395,7 @@ class GroupOffsets:
             is_counted_on=lambda: not (is_stopped or auto.is_overdue),
             describe=lambda: f"{what}: its coordinator does not respond",
         )
-        if not await wait.until(auto.deliver()):
+        if not await wait.until(auto.deliver):
             await auto.close()
             auto.forget(self._subscription.states)
             raise not_in_time(round(wait.elapsed(), 1)) from auto.failure

@@ -7,6 +7,7 @@ import logging
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 from pegel.cluster.ending import ClosingWait, current_ending, with_notes
 from pegel.cluster.patience import SHORT_WAIT, Ending
@@ -86,8 +87,8 @@ async def close_sender(
     wait = wait_for_records(sender, ending)
     try:
         if with_client:
-            await wait.until(_drain(sender))
-        await wait.until(finish())
+            await wait.until(partial(_drain, sender))
+        await wait.until(finish)
         if ending.deadline is None and (count := sender.left()):
             _log.warning(
                 "closing gives up with %s not acknowledged, and maybe lost: %s",

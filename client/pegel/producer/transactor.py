@@ -269,7 +269,7 @@ class Transactor:
 
         now = self._loop.time
         wait = ClosingWait(Ending(), inf, progress=progress, is_counted_on=lambda: False)
-        await wait.until(self._loop.create_future())
+        await wait.until(self._loop.create_future)
         why = f"its consumer was stopped, and brokers confirmed nothing for {span(SHORT_WAIT)}"
         self._give_up(PegelError, why)
 

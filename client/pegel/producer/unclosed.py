@@ -12,7 +12,7 @@ import weakref
 from collections.abc import Callable
 from concurrent.futures import CancelledError
 from contextlib import ExitStack, suppress
-from functools import cache
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from pegel.cluster.ending import cause_of, raise_first
@@ -156,7 +156,9 @@ async def flush_open() -> None:
     """Before the running event loop ends: give producers that nobody closed time to finish."""
     loop, ending = asyncio.get_running_loop(), _ending_of_process()
     waiting = [sender for sender, its in _of_this_process() if its is loop and sender.left()]
-    await asyncio.gather(*(wait_for_records(one, ending).until(flush_all(one)) for one in waiting))
+    await asyncio.gather(
+        *(wait_for_records(one, ending).until(partial(flush_all, one)) for one in waiting)
+    )
 
 
 def flush_or_report() -> None:

@@ -356,9 +356,8 @@ class JobSupply:
         await end_tasks(self._reports)
         tasks = [*self._keeping.values(), *self._fetches.values()]
         if tasks:
-            await wait.until(
-                asyncio.wait(tasks, timeout=None if self._unconfirmed() else 4 * _WAIT)
-            )
+            timeout = None if self._unconfirmed() else 4 * _WAIT
+            await wait.until(lambda: asyncio.wait(tasks, timeout=timeout))
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
