@@ -130,6 +130,17 @@ async def test_a_log_that_contradicts_the_metadata_is_not_used(
     assert is_offline or (log.topic_id, log.config) == (topic_id, settings)
 
 
+async def test_the_log_of_a_deleted_topic_gives_way_to_an_in_sync_successor():
+    """The broker died before it had moved the old folder, and was not fenced yet."""
+    logs, new_id = await Harness().manager(), UUID(int=5)
+    records = [r.TopicRemovedRecord(TOPIC_ID), r.TopicRecord(TOPIC, new_id)]
+    known = _image(TOPIC_ID, 5).apply([*records, r.PartitionRecord(new_id, 0, (1,), (1,), 1)], 2)
+    logs.create(TOPIC, 0, TOPIC_ID).append_as_leader(batch(), 5, NOW)
+    await drain()
+    log = open_log(logs, known, 1, (TOPIC, 0), new_id, known.partition(TOPIC, 0), config())
+    assert (log.offline, log.topic_id, log.log_end_offset) == (None, new_id, 0)
+
+
 async def test_a_new_log_has_the_settings_of_its_topic():
     """With the broker's settings, retention might delete what the topic is meant to keep."""
     logs, known = await Harness().manager(), _image(TOPIC_ID, 0, (1, 2))

@@ -79,7 +79,8 @@ def open_log(
     if found is None or (found.offline is not None and found.topic_id in {topic_id, _TORN}):
         return logs.create(topic, number, topic_id, config)
     if found.topic_id not in {topic_id, _TORN}:
-        if is_counted_on:
+        # The topic may have been deleted and created again while this broker was down.
+        if is_counted_on and found.topic_id not in image.removed_topics:
             found.fail(
                 f"{found.folder} is damaged: it has topic id {found.topic_id}, but the cluster has "
                 f"{topic_id}, of which this replica may have held acknowledged records"
