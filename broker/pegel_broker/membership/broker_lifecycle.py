@@ -99,6 +99,8 @@ class BrokerSession:
         self._answered_at = world.clock.monotonic()
         self._first_index = -1  # when startup was complete
         self.disk_timeout = disk_timeout
+        # When a heartbeat first found that the disk had used up half of that time.
+        self._disk_doubted_at = float("inf")
         self._applied_index = self.image.index
         # The latest fetched image, and the log end when this session started to fetch.
         self._fetched = self.image
@@ -376,8 +378,11 @@ class BrokerSession:
         """
         if self._has_asked_for_fence or (self.fenced and self._status.has_unreported_failures()):
             return True
-        stalled = self._status.disk_stalled()
-        if stalled < self.disk_timeout:
+        stalled, now = self._status.disk_stalled(), self._world.clock.monotonic()
+        is_doubted = stalled >= self.disk_timeout / 2
+        self._disk_doubted_at = min(self._disk_doubted_at, now) if is_doubted else float("inf")
+        # After a pause of this process, any disk operation in progress seems to have taken long.
+        if stalled < self.disk_timeout or now - self._disk_doubted_at < self.disk_timeout / 4:
             return False
         own = self._registration.broker_id
         others = any(b.eligible for i, b in self.image.brokers.items() if i != own)

@@ -298,6 +298,8 @@ async def test_a_broker_with_a_hung_disk_asks_to_be_fenced_if_others_can_lead(ot
         s.stalled = DISK_STALL_MAX - 0.1
         assert not await asked()
         s.stalled = DISK_STALL_MAX
+        assert not await asked(), "after a pause of the process, the disk gets a moment to answer"
+        s.session.disk_timeout = 1e-6
         assert await asked() is others
         s.stalled = 0.0
         assert not await asked()
@@ -309,6 +311,7 @@ class HungDisk(Session):
 
     def __init__(self, interval: float) -> None:
         super().__init__(interval)
+        self.session.disk_timeout = 1e-6
         self.lost_when_asked: list[int] = []
         other = r.BrokerRegisteredRecord(2, 12, UUID(int=2), "localhost", 9093, None, "boot")
         records = [_registered(), r.BrokerUnfencedRecord(1, 11)]
