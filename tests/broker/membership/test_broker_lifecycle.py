@@ -299,7 +299,7 @@ async def test_a_broker_with_a_hung_disk_asks_to_be_fenced_if_others_can_lead(ot
         assert not await asked()
         s.stalled = DISK_STALL_MAX
         assert not await asked(), "after a pause of the process, the disk gets a moment to answer"
-        s.session.disk_timeout = 1e-6
+        s.clock.now += DISK_STALL_MAX / 4
         assert await asked() is others
         s.stalled = 0.0
         assert not await asked()
@@ -312,6 +312,7 @@ class HungDisk(Session):
     def __init__(self, interval: float) -> None:
         super().__init__(interval)
         self.session.disk_timeout = 1e-6
+        self.controller.takes = 1e-6  # so that the stall has lasted at the next heartbeat
         self.lost_when_asked: list[int] = []
         other = r.BrokerRegisteredRecord(2, 12, UUID(int=2), "localhost", 9093, None, "boot")
         records = [_registered(), r.BrokerUnfencedRecord(1, 11)]
