@@ -16,7 +16,9 @@ _DEFAULT_PORTS = configuration.Targets(["localhost:9098", "localhost:9099", "loc
 def dashboards() -> dict[Path, str]:
     """The JSON file of each dashboard."""
     return {
-        HERE / "dashboards" / f"{board.uid}.json": json.dumps(dashboard_json(board), indent=1)
+        HERE / "dashboards" / f"{board.uid}.json": json.dumps(
+            dashboard_json(board, BOARDS), indent=1
+        )
         + "\n"
         for board in BOARDS
     }

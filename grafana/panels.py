@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -279,7 +280,24 @@ def _variable(name: str, label: str, query: str, matches_any: bool = True) -> Js
     }
 
 
-def dashboard_json(board: Dashboard) -> Json:
+def _link_to(board: Dashboard) -> Json:
+    """Keep the data source and the cluster. A job or an instance may have none of its metrics."""
+    return {
+        "type": "link",
+        "title": board.title.removeprefix("Pegel / "),
+        "url": f"/d/{board.uid}?${{datasource:queryparam}}&${{cluster:queryparam}}",
+        "tags": [],
+        "asDropdown": False,
+        "includeVars": False,
+        "keepTime": True,
+        "icon": "dashboard",
+        "targetBlank": False,
+        "tooltip": "",
+    }
+
+
+def dashboard_json(board: Dashboard, others: Sequence[Dashboard] = ()) -> Json:
+    """``others`` are the dashboards to which it links."""
     panels: list[Json] = []
     x = y = height = 0
     for number, item in enumerate(board.panels, 1):
@@ -343,20 +361,7 @@ def dashboard_json(board: Dashboard) -> Json:
         "timezone": "browser",
         "timepicker": {},
         "annotations": {"list": []},
-        "links": [
-            {
-                "type": "dashboards",
-                "title": "Pegel",
-                "tags": ["pegel"],
-                "asDropdown": True,
-                "includeVars": True,
-                "keepTime": True,
-                "icon": "external link",
-                "targetBlank": False,
-                "tooltip": "",
-                "url": "",
-            }
-        ],
+        "links": [_link_to(other) for other in others if other is not board],
         "templating": {"list": variables},
         "panels": panels,
     }

@@ -54,10 +54,12 @@ def of_active_controller(series: str) -> str:
 
 
 def of_leaders(metric: str) -> str:
-    """Sum over the brokers, except those that are cut off and only believe that they lead."""
-    return (
-        f"sum({metric}{{{CLUSTER}}} unless {SAME_NODE} pegel_metadata_outdated{{{CLUSTER}}} == 1)"
-    )
+    """Sum over the brokers, except those that are cut off and only believe that they lead.
+
+    Each counts once, even while it has series with old and with new labels.
+    """
+    in_touch = f"{metric}{{{CLUSTER}}} unless {SAME_NODE} pegel_metadata_outdated{{{CLUSTER}}} == 1"
+    return f"sum(max by (instance) ({in_touch}))"
 
 
 def on_controller(metric: str, matchers: str = "") -> str:
@@ -67,10 +69,13 @@ def on_controller(metric: str, matchers: str = "") -> str:
 
 # 1 or 0 for each node. A job with another name than the alerts expect may have other programs too.
 UP = f'(up{{{CLUSTER},job="pegel"}} or up{{{CLUSTER}}} and {SAME_NODE} last_over_time(pegel_node_info{{{CLUSTER}}}[1d]))'
-_REGISTERED = f"max(sum by (instance) (pegel_controller_brokers{{{CLUSTER}}}))"
+_REGISTERED = (
+    f"max(sum by (instance) (max by (instance, state) (pegel_controller_brokers{{{CLUSTER}}})))"
+)
 _VANISHED = f'{_REGISTERED} - count(pegel_node_info{{{CLUSTER},roles=~".*broker.*"}})'
 # With service discovery, a dead broker is no target any more.
-NODES_DOWN = f"({_VANISHED} > sum(1 - {UP}) or sum(1 - {UP}))"
+_DOWN = f"sum(1 - max by (instance) {UP})"
+NODES_DOWN = f"({_VANISHED} > {_DOWN} or {_DOWN})"
 
 # These return something only if nothing is missing from a sum or a maximum.
 ALL_NODES_REPORT = f"{NODES_DOWN} == 0"

@@ -8,7 +8,7 @@ from grafana.queries import CLUSTER as C
 
 ACTIVE_CONTROLLERS = tile(
     "Active controllers",
-    f"sum(pegel_controller_active{{{C}}}) or 0 * (min(pegel_metadata_outdated{{{C}}}) == 1)",
+    f"sum(max by (instance) (pegel_controller_active{{{C}}})) or 0 * (min(pegel_metadata_outdated{{{C}}}) == 1)",
     "exactly 1.",
     "0: no majority of controllers (PegelNoActiveController). 2 for more than a scrape: "
     "PegelSeveralActiveControllers.",

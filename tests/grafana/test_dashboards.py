@@ -16,7 +16,15 @@ import pytest
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from grafana.boards import BOARDS
 from grafana.generate import dashboards, files
-from grafana.panels import PER_SECOND, RECORDS, UNKNOWN_COLOUR, Dashboard, Panel, panel_json
+from grafana.panels import (
+    PER_SECOND,
+    RECORDS,
+    UNKNOWN_COLOUR,
+    Dashboard,
+    Panel,
+    dashboard_json,
+    panel_json,
+)
 from grafana.programs import ROOT
 from pegel.metrics.clients import CLIENTS
 from pegel_bench.report.declared import BENCH
@@ -330,3 +338,14 @@ def test_the_dashboard_of_groups_needs_only_the_brokers() -> None:
         if board.uid == "pegel-groups":
             for query in panel.queries:
                 assert not re.search(r"kafka_|pegel_exporter_", query.expr), panel.title
+
+
+def test_links_keep_the_cluster_but_no_job_or_instance() -> None:
+    for board in BOARDS:
+        links = dashboard_json(board, BOARDS)["links"]
+        assert [link["url"] for link in links] == [
+            f"/d/{other.uid}?${{datasource:queryparam}}&${{cluster:queryparam}}"
+            for other in BOARDS
+            if other is not board
+        ]
+        assert not any(link["includeVars"] for link in links)

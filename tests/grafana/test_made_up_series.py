@@ -241,3 +241,30 @@ def test_only_the_last_bench_is_shown_even_after_its_end(tmp_path):
         given[series("pegel_bench_start_time_seconds", run=run)] = values
         given[series("pegel_bench_result", run=run, case=run, **figure)] = values
     check(tmp_path, given, (10, panel("Throughput in MB/s of Bench"), 7))
+
+
+@pytest.mark.parametrize(("second", "active"), [({"env": "prod"}, 1), ({"instance": "b"}, 2)])
+def test_a_node_with_a_new_label_counts_once(tmp_path, second, active):
+    """A restarted Prometheus marks no series as ended, so the old ones stay for five minutes."""
+    given = {}
+    for name in "pegel_controller_active", "pegel_under_replicated_partitions":
+        given |= {series(name): "1x10", series(name, **second): "_x10 1x20"}
+    check(
+        tmp_path,
+        given,
+        (14, firing("SeveralActiveControllers"), 1 if active == 2 else None),
+        (14, panel("Active controllers of Cluster overview"), active),
+        (14, panel("Under-replicated of Cluster overview"), active),
+    )
+
+
+def test_a_reassignment_without_a_leader_is_stuck_but_a_slow_one_is_not(tmp_path):
+    moving = "pegel_controller_partition_reassigning"
+    left = "pegel_partition_reassignment_remaining_bytes"
+    given = {
+        series(moving, topic="leaderless", partition="0"): "1x30",
+        series(moving, topic="slow", partition="0"): "1x30",
+        series(left, instance="b", topic="slow", partition="0"): "1000-1x30",
+    }
+    stuck = firing("ReassignmentStuck")
+    check(tmp_path, given, (20, stuck, 1), (20, stuck.replace("}", ',topic="leaderless"}'), 1))

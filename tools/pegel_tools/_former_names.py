@@ -3,6 +3,7 @@
 MOVED = {
     "pegel_tools.addons.locks.process_family": "pegel.runtime.process_family",
     "pegel_tools.addons.page.stalls": "pegel_tools.health.stalls",
+    "pegel_tools.cli.rates": "pegel_tools.sizes",
     "pegel_tools.exporter.lag": "pegel.monitoring.lag",
     "pegel_tools.exporter.leaders": "pegel.monitoring.leaders",
     "pegel_tools.health.accepted": "pegel.monitoring.accepted",

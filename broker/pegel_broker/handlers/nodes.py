@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_nodes import (
+    DescribedCountdown,
     DescribedDamage,
     DescribedNode,
     DescribeNodesRequest,
@@ -62,5 +63,8 @@ async def describe_nodes(request: Request[DescribeNodesRequest]) -> DescribeNode
                 wall_ms=broker.world.clock.wall_ms() if node.node_id == broker.node_id else -1,
             )
             for node in found.nodes
-        ]
+        ],
+        countdowns=[
+            DescribedCountdown(node_id=one.node_id, left_ms=one.left_ms) for one in found.countdowns
+        ],
     )

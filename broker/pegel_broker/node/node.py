@@ -144,11 +144,15 @@ class Node:
             context.spawn(issuer.run(), "issuer")
         if config.http is not None:
             await self._start_http(config.http)
-        context.spawn(log_obstacles(lambda: self.components().obstacle), "obstacles")
+        context.spawn(log_obstacles(self._hindrance), "obstacles")
         if ROLE_CONTROLLER in config.roles:
             await self._start_controller(directory, secrets)
         if ROLE_BROKER in config.roles:
             await self._start_broker(directory, secrets)
+
+    def _hindrance(self) -> str:
+        components = self.components()
+        return components.obstacle or components.search
 
     async def _start_http(self, address: Address) -> None:
         self.context.process_stats.start()  # without this listener nobody could read them

@@ -7,6 +7,7 @@ raises the broker's error, with the broker's message.
 from __future__ import annotations
 
 import asyncio
+import math
 import uuid
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -659,21 +660,8 @@ class Admin(
             UnsupportedFeatureError: not a Pegel cluster, or one that is too old.
             BrokerError: the active controller does not respond.
         """
-        wait = self._timeout(timeout)
         asked_ms = self._cluster.clock.wall_ms()
-        try:
-            response = await self._cluster.ask_any(
-                DescribeNodesRequest(),
-                DescribeNodesResponse,
-                timeout=wait,
-                attempt_timeout=wait / 3,
-            )
-        except UnsupportedVersionError:
-            raise UnsupportedFeatureError(
-                "these brokers do not report on their links and clocks"
-            ) from None
-        if response.error_code:
-            raise broker_error(response.error_code, "nodes", response.error_message)
+        response = await self._ask_about_nodes(timeout)
         return [
             NodeDescription(
                 node.node_id,
@@ -698,6 +686,38 @@ class Admin(
             )
             for node in response.nodes
         ]
+
+    async def rebuild_countdowns(self, *, timeout: float | None = None) -> dict[int, float]:
+        """Seconds until the controller rebuilds the replicas of each broker that is down.
+
+        The value is 0 once that is due, and ``math.inf`` if ``replica.replacement.timeout.ms`` is
+        -1. Brokers without replicas are left out. Releases before 0.6.0 report nothing.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel cluster, or one that is too old.
+            BrokerError: the active controller does not respond.
+        """
+        return {
+            one.node_id: math.inf if one.left_ms < 0 else one.left_ms / 1000
+            for one in (await self._ask_about_nodes(timeout)).countdowns
+        }
+
+    async def _ask_about_nodes(self, timeout: float | None) -> DescribeNodesResponse:
+        wait = self._timeout(timeout)
+        try:
+            response = await self._cluster.ask_any(
+                DescribeNodesRequest(),
+                DescribeNodesResponse,
+                timeout=wait,
+                attempt_timeout=wait / 3,
+            )
+        except UnsupportedVersionError:
+            raise UnsupportedFeatureError(
+                "these brokers do not report on their links and clocks"
+            ) from None
+        if response.error_code:
+            raise broker_error(response.error_code, "nodes", response.error_message)
+        return response
 
     async def topic_settings(
         self, key: str, topics: Sequence[str], *, timeout: float | None = None

@@ -296,6 +296,18 @@ class Admin:
         """
         return self._portal.call(self._inner.describe_nodes(timeout=timeout))
 
+    def rebuild_countdowns(self, *, timeout: float | None = None) -> dict[int, float]:
+        """Seconds until the controller rebuilds the replicas of each broker that is down.
+
+        The value is 0 once that is due, and ``math.inf`` if ``replica.replacement.timeout.ms`` is
+        -1. Brokers without replicas are left out. Releases before 0.6.0 report nothing.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel cluster, or one that is too old.
+            BrokerError: the active controller does not respond.
+        """
+        return self._portal.call(self._inner.rebuild_countdowns(timeout=timeout))
+
     def topic_settings(
         self, key: str, topics: Sequence[str], *, timeout: float | None = None
     ) -> dict[str, str]:

@@ -39,6 +39,7 @@ class Replacements:
 
     def __init__(self) -> None:
         self._gone_since: dict[int, float] = {}
+        self._timeout = NEVER  # as of the latest call of ``plan``
         # If the latest call of ``plan`` found nothing to do, this attribute holds the set of lost
         # brokers and the metadata image from that call. Planning is skipped until the set or the
         # image has changed.
@@ -60,13 +61,25 @@ class Replacements:
             for b in sorted(proposed.absent)
             if proposed.partitions_of(b)
         }
-        timeout = _timeout(proposed)
+        timeout = self._timeout = _timeout(proposed)
         lost = {b for b, since in self._gone_since.items() if now >= since + timeout}
         if not lost or self._was_in_vain(lost, proposed.image):
             return []
         records = _rebuild(proposed, handovers, lost)
         self._in_vain = None if records else (lost, proposed.image)
         return records
+
+    def countdowns(self, now: float) -> dict[int, float]:
+        """Return the seconds until each absent broker that has replicas counts as lost.
+
+        The value is 0 for a broker that is lost already, and ``NEVER`` if replacement is turned
+        off. The thread of the metrics page may call this.
+        """
+        timeout = self._timeout
+        return {
+            broker: NEVER if timeout == NEVER else max(0.0, since + timeout - now)
+            for broker, since in self._gone_since.copy().items()
+        }
 
     def _was_in_vain(self, lost: set[int], image: MetadataImage) -> bool:
         if self._in_vain is None or self._in_vain[0] != lost:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from math import ceil, isinf
 from statistics import median_high, median_low
 
 from pegel.runtime.clock import Clock
@@ -12,7 +13,7 @@ from pegel_controller.node.second_processes import SecondProcesses
 from pegel_controller.raft.runner import RaftRunner
 from pegel_controller.raft.views import FollowerView
 from pegel_controller.rpc.messages import HeartbeatRequest
-from pegel_controller.rpc.node_messages import ClusterTime, NodesResponse, NodeStatus
+from pegel_controller.rpc.node_messages import ClusterTime, Countdown, NodesResponse, NodeStatus
 
 # A controller that votes reports several times a second.
 HEARD_WITHIN = 2.0
@@ -116,7 +117,12 @@ class NodeLinks:
                 )
                 for node_id, node in sorted(found.items())
                 if node_id in live
-            )
+            ),
+            countdowns=tuple(
+                Countdown(node_id, -1 if isinf(left) else min(ceil(left * 1000), 2**63 - 1))
+                for node_id, left in self._controller.replacements.countdowns(now).items()
+                if node_id not in live
+            ),
         )
 
     def _with_heartbeat(self, node: NodeStatus) -> NodeStatus:

@@ -326,7 +326,9 @@ class ControllerNode:
 
     def obstacle(self) -> str:
         """Why this controller has no leader, if only an operator can change that; else empty."""
-        return why_no_leader(self.status(), self.raft.answering()) if self.raft.running else ""
+        if not self.raft.running:
+            return ""
+        return why_no_leader(self.status(), self.raft.answering(), self.links.attempts())
 
     # -- RaftStateMachine
 

@@ -1,14 +1,18 @@
-"""Explains why a node has no cluster to work with, if only an operator can change that. Pure."""
+"""Explains why a node has no cluster to work with, and what an operator can do. Pure."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
+from pegel.runtime.parsing.addresses import write_address
 from pegel_controller.raft.interfaces import RaftStatus
 from pegel_controller.raft.quorum import remembering_size
 
 _MANUAL = "docs/operations/recovery.md"
 _RECOVER = "`pegel cluster quorum recover`"
+
+# A controller's id and address, and why it was not reached; "" if it has answered.
+Attempt = tuple[int, tuple[str, int], str]
 
 
 def other_log(ours: str, controller: int, theirs: str) -> str:
@@ -75,7 +79,33 @@ def left_out(controller: int) -> str:
     )
 
 
-def why_no_leader(status: RaftStatus, answers: Mapping[int, bytes]) -> str:
+def no_active_controller(attempts: Sequence[Attempt]) -> str:
+    """For a node that is still searching: where it has looked, and what it found there."""
+    waits = "no active controller answers it"
+    if any(why for _, _, why in attempts):
+        return f"{waits}. {_tried(attempts)}"
+    answering = ", ".join(f"{node}@{write_address(*address)}" for node, address, _ in attempts)
+    if not answering:
+        return f"{waits}: its own controller has not been elected yet"
+    return f"{waits}: it reaches {answering}, but they have no leader; their logs say why"
+
+
+def _tried(attempts: Sequence[Attempt]) -> str:
+    by_result: dict[str, list[str]] = {}
+    for node, address, why in attempts:
+        result = why or "answers, but has no leader"
+        by_result.setdefault(result, []).append(f"{node}@{write_address(*address)}")
+    results = "; ".join(f"{', '.join(names)} ({result})" for result, names in by_result.items())
+    return (
+        f"It has tried {results}. Start the missing controllers, or correct --controllers "
+        "(controller.quorum.voters): it needs the port on which each controller listens for other "
+        "nodes, not the port for clients"
+    )
+
+
+def why_no_leader(
+    status: RaftStatus, answers: Mapping[int, bytes], attempts: Sequence[Attempt] = ()
+) -> str:
     """Empty if there is a leader, or if the controllers can elect one once enough of them run.
 
     Args:
@@ -84,7 +114,7 @@ def why_no_leader(status: RaftStatus, answers: Mapping[int, bytes]) -> str:
     if status.leader_id is not None or status.node_id not in status.voters:
         return ""
     if status.last_index == 0:
-        return _why_empty_waits(status, answers)
+        return _why_empty_waits(status, answers, attempts)
     directories = {**answers, status.node_id: status.directory}
     voters = status.voters
     lost = [
@@ -102,7 +132,9 @@ def why_no_leader(status: RaftStatus, answers: Mapping[int, bytes]) -> str:
     )
 
 
-def _why_empty_waits(status: RaftStatus, answers: Mapping[int, bytes]) -> str:
+def _why_empty_waits(
+    status: RaftStatus, answers: Mapping[int, bytes], attempts: Sequence[Attempt]
+) -> str:
     if not status.is_voter:
         return (
             "the cluster exists, but this node does not have its metadata log, and waits for a "
@@ -114,11 +146,12 @@ def _why_empty_waits(status: RaftStatus, answers: Mapping[int, bytes]) -> str:
     silent = [v for v in status.voters if v != status.node_id and v not in answers]
     if not silent:
         return ""
+    failed = [(node, address, why) for node, address, why in attempts if why and node in silent]
     return (
         f"waiting for controller{'s' if len(silent) > 1 else ''} {_names(silent)}: this node is "
         f"empty, and a new cluster is formed only when all controllers ({_names(status.voters)}) "
         "run, because any of them may have the data of an existing one"
-    )
+    ) + (f". {_tried(failed)}" if failed else "")
 
 
 def _names(ids: Iterable[int]) -> str:

@@ -1,4 +1,4 @@
-"""Statistics of the active controller: elections by type, and how long failovers took."""
+"""Statistics of the active controller: elections, failovers and finished reassignments."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from pegel.metrics import Histogram
 from pegel.metrics.histogram import SECONDS
-from pegel.monitoring.reasons import Election
+from pegel.monitoring.reasons import Election, Reason
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.history import PreviousStates, election_type
@@ -18,6 +18,7 @@ class ControllerStats:
     def __init__(self, node_id: int) -> None:
         self._node_id = node_id
         self.elections = {election.value: 0 for election in Election}
+        self.reassignments_finished = 0
         self.failover = Histogram(SECONDS)
         self._leader: int | None = None
         self._alone_since: float | None = None
@@ -40,5 +41,8 @@ class ControllerStats:
         for record in records:
             if isinstance(record, r.PartitionChangeRecord):
                 old = states.replace(record)
-                if old is not None and (kind := election_type(old, record)) is not None:
+                if old is None:
+                    continue
+                self.reassignments_finished += old.reassigning and record.reason == Reason.MOVED
+                if (kind := election_type(old, record)) is not None:
                     self.elections[kind] += 1

@@ -32,6 +32,7 @@ from pegel_controller.rpc.hello import (
     HelloRequest,
     RpcStrangerError,
     open_rpc,
+    why_unreached,
 )
 from pegel_controller.rpc.messages import METHODS
 from pegel_controller.rpc.proof import NodeSecrets
@@ -117,6 +118,7 @@ class ControllerChannel:
         self._served = False  # this connection has returned a response
         self._remembers = False  # its controller recognises repeated requests by id
         self._silent: set[int] = set()  # controllers that could not be reached at the last attempt
+        self._unreached: dict[int, str] = {}  # why the last attempt found no controller there
         self._other_cluster: set[int] = set()  # those at whose address another cluster answered
         self._searching_since = world.clock.monotonic()
         self._task: asyncio.Task[None] | None = None
@@ -139,6 +141,10 @@ class ControllerChannel:
     def controllers(self) -> dict[int, tuple[tuple[str, int], bool]]:
         """The current controllers: address, and whether each responded at the last attempt."""
         return {i: (at, i not in self._silent) for i, at in self._controllers.items()}
+
+    def attempts(self) -> list[tuple[int, tuple[str, int], str]]:
+        """Each controller's id and address, and why it was not reached; "" if it has answered."""
+        return [(i, at, self._unreached.get(i, "")) for i, at in self._controllers.items()]
 
     async def finds_leader(self, within: float) -> bool:
         """Whether an active controller is found before the search has lasted ``within`` seconds."""
@@ -311,9 +317,11 @@ class ControllerChannel:
                 self._world.network, self, address, hello, timeout, self._secrets
             )
         except RpcRefusedError as error:
+            self._unreached[target] = why_unreached(error)
             self._on_rejected(target, error)
             return False
         except (OSError, RpcError) as error:
+            self._unreached[target] = why_unreached(error)
             self._silent.add(target)
             self._other_cluster.discard(target)
             self._forget_foreign(target)
@@ -321,6 +329,7 @@ class ControllerChannel:
                 _log.warning("no connection to controller %d: %s", target, error)
             _log.debug("controller %d: %s", target, in_words(error))
             return False
+        self._unreached.pop(target, None)
         self._silent.add(target)  # unless it is the one that has answered
         self._silent.discard(response.node_id)
         self._other_cluster.discard(target)

@@ -5,13 +5,20 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 
+from pegel.errors import in_words
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.immutable import immutable
 from pegel.runtime import Network
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import span
 from pegel_controller.metadata.wire import Wire
-from pegel_controller.rpc.framing import RpcConnection, RpcError, RpcOwner, RpcRefusedError
+from pegel_controller.rpc.framing import (
+    RpcClosedError,
+    RpcConnection,
+    RpcError,
+    RpcOwner,
+    RpcRefusedError,
+)
 from pegel_controller.rpc.proof import PROVE, NodeSecrets, ProveRequest, Question
 
 HELLO = "hello"
@@ -32,6 +39,24 @@ WRONG_NODE = ErrorCode.INVALID_VOTER_KEY
 
 class RpcStrangerError(RpcError):
     """The other end is not the node that was called, or has not proved that it belongs here."""
+
+
+class RpcNoHandshakeError(RpcError):
+    """The address accepts connections, but no controller has answered there."""
+
+
+def why_unreached(error: OSError | RpcError) -> str:
+    """What a failure of ``open_rpc`` says about the address, with the likely mistake."""
+    if isinstance(error, ConnectionRefusedError):
+        return "nothing listens there"
+    if isinstance(error, RpcNoHandshakeError | RpcClosedError):
+        return (
+            "it accepts connections, but no controller answers; is that a port for clients or "
+            "HTTP, does only one side use TLS, or does the node hang?"
+        )
+    if isinstance(error, OSError | RpcStrangerError | RpcRefusedError):
+        return in_words(error)
+    return "no response; is the host down, or behind a firewall?"
 
 
 @immutable
@@ -162,18 +187,20 @@ async def open_rpc(
         OSError, RpcError: any other failure, including a rejection or a time-out.
     """
     connection = RpcConnection(owner)
+    failure = RpcError
     try:
         async with asyncio.timeout(timeout):
             await network.connect(lambda: connection, *address)
+            failure = RpcNoHandshakeError
             response = await _greet(connection, address, hello, secrets)
     except TimeoutError:
         connection.drop("the handshake took too long")
-        raise RpcError(
+        raise failure(
             f"{write_address(*address)} did not finish the handshake within {span(timeout)}"
         ) from None
     except ValueError as error:
         connection.drop("an invalid handshake")
-        raise RpcError(f"{write_address(*address)} sent an invalid handshake: {error}") from None
+        raise failure(f"{write_address(*address)} sent an invalid handshake: {error}") from None
     except BaseException:
         connection.drop("the handshake failed")
         raise

@@ -29,6 +29,7 @@ from pegel_controller.rpc.hello import (
     HelloResponse,
     RpcStrangerError,
     open_rpc,
+    why_unreached,
 )
 from pegel_controller.rpc.proof import NodeSecrets
 
@@ -136,6 +137,7 @@ class RaftLinks:
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._lost: dict[int, asyncio.Event] = {}
         self._rejecting: set[int] = set()  # peers that do not count this node as a controller
+        self._unreached: dict[int, str] = {}  # why the last attempt to connect to a peer failed
         self._started = False
         self._looked_at = float("-inf")
 
@@ -217,6 +219,14 @@ class RaftLinks:
         links = ((peer, self._links.get(peer)) for peer in peers)
         return [peer for peer, link in links if link is None or link.is_silent(now)]
 
+    def attempts(self) -> list[tuple[int, tuple[str, int], str]]:
+        """Each other controller's id and address, and why it was not reached; "" if it was."""
+        return [
+            (peer, address, self._unreached.get(peer, ""))
+            for peer, address in sorted(self._controllers.items())
+            if peer != self._node_id
+        ]
+
     def connected(self, peer_id: int) -> bool:
         """Whether a message to this peer would be sent now."""
         return peer_id in self._links
@@ -270,7 +280,8 @@ class RaftLinks:
                     next(timeouts),
                     self._secrets,
                 )
-            except ConnectionRefusedError:
+            except ConnectionRefusedError as error:
+                self._unreached[peer] = why_unreached(error)
                 self._rejecting.discard(peer)
                 if link is not None and self._links.get(peer) is link:
                     del self._links[peer]
@@ -278,6 +289,7 @@ class RaftLinks:
                 if self._incoming(peer) is None:
                     self._on_refused(peer)
             except (OSError, RpcError) as error:
+                self._unreached[peer] = why_unreached(error)
                 if isinstance(error, RpcRefusedError) and error.code == ErrorCode.INVALID_REQUEST:
                     self._rejecting.add(peer)
                 else:
@@ -287,6 +299,7 @@ class RaftLinks:
                     _log.warning("no connection to controller %d: %s", peer, error)
                 _log.debug("no connection to controller %d: %s", peer, in_words(error))
             else:
+                self._unreached.pop(peer, None)
                 self._rejecting.discard(peer)
                 self._on_recovery(response)
                 if not connection.closed:

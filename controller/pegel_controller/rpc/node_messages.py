@@ -112,6 +112,14 @@ class NodeStatus(Wire):
 
 
 @immutable
+class Countdown(Wire):
+    """When the replicas of an absent broker will be rebuilt: 0 if that is due, -1 for never."""
+
+    node_id: int
+    left_ms: int
+
+
+@immutable
 class NodesRequest(Wire):
     pass
 
@@ -121,6 +129,7 @@ class NodesResponse(Wire):
     error: int = 0
     message: str = ""
     nodes: tuple[NodeStatus, ...] = ()
+    countdowns: tuple[Countdown, ...] = ()
 
 
 def ahead_at_least_ms(sent_ms: int, elapsed_ms: int, reported_ms: int) -> int:

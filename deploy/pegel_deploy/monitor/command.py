@@ -20,11 +20,11 @@ import click
 from click.core import ParameterSource
 
 from pegel.runtime.encryption import speaks_tls
-from pegel.runtime.free_ports import HOST, Ports
+from pegel.runtime.free_ports import Ports
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import parse_address, write_address
 from pegel_broker.local_cluster import layout
-from pegel_deploy.monitor import configuration
+from pegel_deploy.monitor import configuration, discovery
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
 from pegel_deploy.monitor.stack import (
@@ -85,7 +85,8 @@ def _addresses(_context: click.Context, _option: click.Parameter, texts: Any) ->
     multiple=True,
     callback=_addresses,
     metavar="HOST:PORT",
-    help="For any other cluster: the http.listener of a node. May be repeated.",
+    help="For any other cluster: the http.listener of a node. May be repeated. Name each "
+    "dedicated controller; brokers are found through any node.",
 )
 @click.option(
     "-b",
@@ -126,7 +127,7 @@ def monitor(
     """Run Prometheus and Grafana for a cluster, with Pegel's alerts and dashboards.
 
     Grafana and Alertmanager are started if they are installed; if one fails, the others go on. All
-    run until Ctrl-C, and keep no data afterwards.
+    run until Ctrl-C, and keep no data afterwards. Brokers that join are monitored too.
 
     \b
     pegel monitor                              for this directory's `pegel up`
@@ -143,7 +144,10 @@ def monitor(
         raise click.UsageError("--compose has no exporter: remove --bootstrap and --exporter-port")
     if compose and 0 in ports.values():
         raise click.UsageError("--compose cannot pick free ports: give their numbers")
-    cluster = Cluster(Targets(nodes), bootstrap) if nodes else _local_cluster(Path(data_dir))
+    if nodes:
+        cluster = Cluster(Targets(nodes), bootstrap, find_nodes=discovery.RegisteredBrokers(nodes))
+    else:
+        cluster = _local_cluster(Path(data_dir))
     cluster = replace(cluster, targets=replace(cluster.targets, apps=apps))
     if compose:
         desktop = docker == "desktop" if docker else _has_docker_desktop()
@@ -165,7 +169,7 @@ def _local_cluster(directory: Path) -> Cluster:
             f"there is no cluster in {directory}: run `pegel up` in this directory first, or give "
             "its --data-dir. For any other cluster, name each node with --node"
         )
-    nodes = [f"{HOST}:{node.http}" for _, node in sorted(found.nodes.items())]
+    nodes = discovery.listeners_of(found)
     login = None
     access: dict[str, str] = {}
     if (password := directory.resolve() / layout.PASSWORD_FILE).exists():
@@ -173,7 +177,9 @@ def _local_cluster(directory: Path) -> Cluster:
         access |= {"PEGEL_USER": layout.ADMIN, "PEGEL_PASSWORD_FILE": str(password)}
     if (authority := directory.resolve() / layout.AUTHORITY_FILE).exists():
         access["PEGEL_TLS_CA"] = str(authority)
-    return Cluster(Targets(nodes, login=login), found.bootstrap, access)
+    return Cluster(
+        Targets(nodes, login=login), found.bootstrap, access, discovery.in_directory(directory)
+    )
 
 
 def _has_docker_desktop() -> bool:
@@ -238,7 +244,8 @@ def _run(cluster: Cluster, ports: Mapping[str, int]) -> None:
             for name, where in Stack(processes, folder, ports, free).start(cluster):
                 echo(f"{name:<14}{where}")
             echo("Ctrl-C stops the monitoring")
-            for message in processes.watch(needed="Prometheus"):
+            nodes = discovery.Discovery(folder, cluster.targets.nodes, cluster.find_nodes)
+            for message in processes.watch(needed="Prometheus", chore=nodes.refresh):
                 click.echo(f"pegel: {message}", err=True)
     finally:
         processes.stop()

@@ -16,10 +16,15 @@ BENCH = "localhost:9310"
 PORTS = {"prometheus": 9090, "grafana": 3000, "alertmanager": 9393, "exporter": 9308}
 PROMETHEUS_FILE = "prometheus/prometheus.yml"
 ALERTMANAGER_FILE = "prometheus/alertmanager.yml"
+NODES_FILE = "prometheus/nodes.json"
 _PASSWORD_FILE = "password"  # Prometheus resolves it against the folder of its configuration
 # The name under which Docker Desktop's containers reach the host, including its loopback ports.
 _DESKTOP_HOST = "host.docker.internal"
 _LOOPBACK = {"localhost", "127.0.0.1", "::1"}
+_DISCOVERED_NODES = (
+    "  - job_name: pegel",
+    f"    file_sd_configs: [{{files: [{Path(NODES_FILE).name}], refresh_interval: 10s}}]",
+)
 
 _ALERTMANAGER = """\
 # One receiver that keeps everything: replace it by yours.
@@ -60,7 +65,13 @@ class Targets:
     login: tuple[str, str] | None = None
 
 
-def prometheus_yml(targets: Targets) -> str:
+def nodes_json(nodes: Sequence[str]) -> str:
+    """The content of ``NODES_FILE``, in the format of Prometheus' file-based discovery."""
+    return json.dumps([{"targets": list(nodes), "labels": {"cluster": "local"}}]) + "\n"
+
+
+def prometheus_yml(targets: Targets, *, discovers: bool = False) -> str:
+    """With ``discovers``, Prometheus takes the nodes from ``NODES_FILE`` whenever that changes."""
     lines = [
         "global:",
         "  scrape_interval: 5s",
@@ -70,7 +81,10 @@ def prometheus_yml(targets: Targets) -> str:
     if targets.alertmanager is not None:
         lines += ["alerting:", "  alertmanagers:", "    - static_configs:"]
         lines.append(f"        - targets: {json.dumps([targets.alertmanager])}")
-    lines += ["scrape_configs:", *_job("pegel", targets.nodes)]
+    lines += [
+        "scrape_configs:",
+        *(_DISCOVERED_NODES if discovers else _job("pegel", targets.nodes)),
+    ]
     if targets.login is not None:
         user = json.dumps(targets.login[0])
         lines.append(f"    basic_auth: {{username: {user}, password_file: {_PASSWORD_FILE}}}")

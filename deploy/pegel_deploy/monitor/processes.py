@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import itertools
 import os
 import subprocess
 import time
 import urllib.request
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from http.client import HTTPException
 from pathlib import Path
 
@@ -18,6 +19,7 @@ from pegel.runtime.tether import Tether
 _READY_SECONDS = 60.0
 _STOP_SECONDS = 10.0
 _POLL_SECONDS = 0.2
+_POLLS_PER_CHORE = 15
 # The programs are on this machine, so a proxy from the environment must not be used.
 _DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -26,11 +28,11 @@ class MonitorError(click.ClickException):
     """A program is missing, did not start, or has ended."""
 
 
-def fetch(url: str) -> bytes | None:
+def fetch(url: str, most_bytes: int = 1_000) -> bytes | None:
     """The beginning of a page; None if it cannot be read."""
     try:
         with _DIRECT.open(url, timeout=2) as response:
-            return bytes(response.read(1_000))
+            return bytes(response.read(most_bytes))
     except (OSError, HTTPException):
         return None
 
@@ -92,10 +94,15 @@ class Processes:
             self._pause()
         return False
 
-    def watch(self, needed: str) -> Iterator[str]:
-        """Yield a message for each program that ends. Raises MonitorError for the needed one."""
-        while True:
+    def watch(self, needed: str, chore: Callable[[], Iterable[str]] = tuple) -> Iterator[str]:
+        """Yield a message for each program that ends. Raises MonitorError for the needed one.
+
+        ``chore`` runs every few seconds, and its messages are yielded too.
+        """
+        for turn in itertools.count():
             self._pause()
+            if turn % _POLLS_PER_CHORE == 0:
+                yield from chore()
             for name in [name for name, one in self._running.items() if one.poll() is not None]:
                 message = self._failure(name, "has ended", self._drop(name))
                 if name == needed:

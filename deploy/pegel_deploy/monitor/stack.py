@@ -12,6 +12,7 @@ from pathlib import Path
 from pegel.runtime.free_ports import HOST, Ports
 from pegel_deploy.monitor import configuration, grafana_settings, programs
 from pegel_deploy.monitor.configuration import Targets
+from pegel_deploy.monitor.discovery import Finder
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
 
 _WITHOUT_KEEP_FIRING = (
@@ -23,11 +24,15 @@ _TOO_OLD = "The rules need Prometheus 2.26 or newer, and 2.42 for all features; 
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """What is monitored. ``access`` has the environment variables with which a command logs in."""
+    """What is monitored. ``access`` has the environment variables with which a command logs in.
+
+    ``find_nodes`` keeps the nodes of ``targets`` up to date.
+    """
 
     targets: Targets
     bootstrap: str | None
     access: Mapping[str, str] = field(default_factory=dict)
+    find_nodes: Finder = lambda scraped: scraped
 
 
 def prometheus_program() -> str:
@@ -145,7 +150,9 @@ class Stack:
 
     def _start_prometheus(self, targets: Targets) -> tuple[str, str]:
         file = self._folder / configuration.PROMETHEUS_FILE
-        file.write_text(configuration.prometheus_yml(targets))
+        file.write_text(configuration.prometheus_yml(targets, discovers=True))
+        nodes = configuration.nodes_json(targets.nodes)
+        (self._folder / configuration.NODES_FILE).write_text(nodes)
         address = self._address("prometheus")
         command, obstacle = programs.in_its_place(prometheus_program())
         command += [

@@ -6,11 +6,13 @@
 #   a missed scrape from making an old value look new.
 # `and changes(pegel_start_time_seconds…)` adds a counter that is back at its old value after a restart.
 # `unless pegel_metadata_outdated == 1` leaves out a node that is cut off, and believes that it leads.
+# `max by (cluster, job, instance)` counts a node once: after Prometheus has restarted with other
+#   labels, its old and new series overlap for five minutes.
 groups:
   - name: pegel-critical
     rules:
       - alert: PegelBrokerDown
-        expr: up{job="pegel"} == 0
+        expr: up{job="pegel"} == 0 unless on (cluster, job, instance) last_over_time(pegel_node_info{roles="controller"}[1d])
         for: 30s
         keep_firing_for: 5m
         labels:
@@ -19,6 +21,17 @@ groups:
           summary: '{{ $labels.instance }} is down'
           description: 'Prometheus cannot scrape this node.'
           runbook: docs/runbook.md#pegelbrokerdown
+
+      - alert: PegelControllerDown
+        expr: up{job="pegel"} == 0 and on (cluster, job, instance) last_over_time(pegel_node_info{roles="controller"}[1d])
+        for: 30s
+        keep_firing_for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The controller {{ $labels.instance }} is down'
+          description: 'Prometheus cannot scrape this dedicated controller. It has no partitions, but the quorum lacks its vote.'
+          runbook: docs/runbook.md#pegelcontrollerdown
 
       - alert: PegelNodeRestarting
         expr: changes(pegel_start_time_seconds[30m]) > 3
@@ -59,7 +72,7 @@ groups:
 
       # A new leader counts only after a minute, when its predecessor has been scraped again.
       - alert: PegelSeveralActiveControllers
-        expr: sum by (cluster, job) (pegel_controller_active and pegel_controller_active offset 1m == 1) > 1
+        expr: sum by (cluster, job) (max by (cluster, job, instance) (pegel_controller_active and pegel_controller_active offset 1m == 1)) > 1
         for: 15s
         keep_firing_for: 5m
         labels:
@@ -81,7 +94,7 @@ groups:
           runbook: docs/runbook.md#pegelofflinepartitions
 
       - alert: PegelUnderMinIsr
-        expr: sum by (cluster, job) (pegel_under_min_isr_partitions unless pegel_metadata_outdated == 1) > 0
+        expr: sum by (cluster, job) (max by (cluster, job, instance) (pegel_under_min_isr_partitions unless pegel_metadata_outdated == 1)) > 0
         for: 30s
         keep_firing_for: 5m
         labels:
@@ -194,7 +207,7 @@ groups:
           runbook: docs/runbook.md#pegeldiskfillsin4hours
 
       - alert: PegelUnderReplicated
-        expr: sum by (cluster, job) (pegel_under_replicated_partitions unless pegel_metadata_outdated == 1) > 0
+        expr: sum by (cluster, job) (max by (cluster, job, instance) (pegel_under_replicated_partitions unless pegel_metadata_outdated == 1)) > 0
         for: 1m
         keep_firing_for: 5m
         labels:
@@ -247,6 +260,20 @@ groups:
           summary: '{{ $value }} brokers of {{ $labels.cluster }} are fenced'
           description: 'They are registered, but do not serve clients.'
           runbook: docs/runbook.md#pegelfencedbrokers
+
+      # A partition without a leader has no series of remaining bytes, and makes no progress either.
+      - alert: PegelReassignmentStuck
+        expr: |
+          max by (cluster, job, topic, partition) (pegel_controller_partition_reassigning)
+          unless max by (cluster, job, topic, partition) (pegel_partition_reassignment_remaining_bytes)
+            < max by (cluster, job, topic, partition) (pegel_partition_reassignment_remaining_bytes offset 5m)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The reassignment of {{ $labels.topic }}-{{ $labels.partition }} in {{ $labels.cluster }} makes no progress'
+          description: 'For ten minutes, its new replicas have not come closer to the leader.'
+          runbook: docs/runbook.md#pegelreassignmentstuck
 
       - alert: PegelRaftLeaderFlapping
         expr: max by (cluster, job) (increase(pegel_raft_leader_changes_total[10m])) > 5

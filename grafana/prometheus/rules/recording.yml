@@ -28,7 +28,7 @@ groups:
       # 1 if each partition has a leader that is scraped and in touch with the active controller.
       - record: cluster:pegel_partitions_reported:bool
         expr: |
-          sum by (cluster, job) (pegel_leader_partitions unless on (cluster, job, instance) pegel_metadata_outdated == 1)
+          sum by (cluster, job) (max by (cluster, job, instance) (pegel_leader_partitions) unless on (cluster, job, instance) pegel_metadata_outdated == 1)
             >= bool max by (cluster, job) (pegel_controller_partitions and on (cluster, job, instance) pegel_controller_active == 1)
             or 0 * cluster:pegel_targets:count1d
       # Without the instance, a group keeps its series when its coordinator moves.

@@ -25,6 +25,26 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelBrokerDown",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelControllerDown
+    interval: 15s
+    input_series:
+      - series: 'up{cluster="c",job="pegel",instance="a"}'
+        values: '1x79 0x119 1x200'
+      - series: 'pegel_node_info{cluster="c",job="pegel",instance="a",roles="controller"}'
+        values: '1x79 stale _x119 1x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelControllerDown",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
   - name: PegelNodeRestarting
     interval: 15s
     input_series:
@@ -419,6 +439,26 @@ tests:
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelFencedBrokers",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelReassignmentStuck
+    interval: 15s
+    input_series:
+      - series: 'pegel_controller_partition_reassigning{cluster="c",job="pegel",instance="a",topic="t",partition="0"}'
+        values: '1x400'
+      - series: 'pegel_partition_reassignment_remaining_bytes{cluster="c",job="pegel",instance="a",topic="t",partition="0"}'
+        values: '9000-10x79 8200+1x119 8000-10x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelReassignmentStuck",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
   - name: PegelRaftLeaderFlapping

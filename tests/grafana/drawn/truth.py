@@ -142,6 +142,17 @@ class Truth:
                 {"Produce MESSAGE_TOO_LARGE": REFUSED}, "no errors"
             ),
             "Most refused clients": self.loaded({REFUSED_CLIENT: REFUSED}, "none"),
+            "Time until replicas are rebuilt": self.live(
+                {f"broker {node}": (0, 600) for node in self.dead}
+            ),
+            "Reassignments": self.live(
+                {
+                    "replicas to rebuild": self.lacking,
+                    "under way": 0,
+                    "finished in the last hour": 0,
+                },
+            ),
+            "Bytes left to copy": self.nodes(0),
             "Busiest clients: requests": self.loaded(
                 {WRITER: about(shop.BATCHES_PER_SECOND)}, others=(0, 50)
             ),

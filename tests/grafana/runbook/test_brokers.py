@@ -165,3 +165,39 @@ def test_prometheus_loses_all_targets(trial: Trial, stage: Scene) -> None:
     finally:
         stage.stack.discover("pegel", [node.http for node in stage.cluster.nodes.values()])
     trial.clears()
+
+
+@tries(
+    "PegelControllerDown",
+    look={"pegel cluster health": r"controller {N} .*does not respond: 2 of 3 voters"},
+    do={SERVE: "ready"},
+)
+def test_a_dedicated_controller_is_down(trial: Trial, tmp_path: Path) -> None:
+    cluster = LocalCluster(brokers=2, arbiters=1, observers=1, settings=SETTINGS)
+    with scene(tmp_path, cluster=cluster, alertmanager=False) as staged:
+        trial.on(staged)
+        (arbiter,) = (node.node_id for node in cluster.nodes.values() if not node.client)
+        trial.names(arbiter)
+        cluster.kill(arbiter)
+        trial.fires()
+        assert "PegelBrokerDown" not in staged.stack.firing()
+        trial.look(seconds=20)
+        trial.do("systemctl start")
+        trial.clears()
+
+
+@tries(
+    "PegelReassignmentStuck",
+    look={"pegel cluster moves": "copies at most 1 B/s", "pegel cluster health": "^healthy"},
+    do={"pegel cluster moves --no-limit": "moves are not limited"},
+)
+def test_a_reassignment_is_throttled_too_much(trial: Trial, stage: Scene) -> None:
+    trial.on(stage)
+    trial.names(stage.another())
+    trial.run("pegel topics create slow --partitions 1 --replication 1")
+    trial.run("seq 3000000 | pegel produce slow")
+    trial.run("pegel topics alter slow --replication 2 --limit 1B/s > /dev/null 2>&1 &")
+    trial.fires()
+    trial.look()
+    trial.do("pegel cluster moves")
+    trial.clears()

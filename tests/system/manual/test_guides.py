@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections import Counter
 from collections.abc import Iterator
@@ -12,10 +13,12 @@ import pytest
 from dev.compatibility.releases import RELEASES, running
 from dev.support.manual import PAGES
 from dev.support.page_steps import steps
+from dev.support.prometheus import tool
 from dev.support.tiers import marked
 from dev.support.walkthrough import Reader, follow
 
 GUIDES = sorted((PAGES / "guides").glob("*.md"))
+BY_HAND = PAGES / "guides" / "cluster-by-hand.md"
 MAIN_GUIDES = [
     PAGES / "guides" / f"{name}.md"
     for name in ("command-line", "consumer-groups", "python-client", "pytest")
@@ -28,11 +31,20 @@ _CREATED = re.compile(r'(?:^\$ pegel topics create |\.create_topic\(")([\w.-]+)'
 @pytest.mark.process
 @pytest.mark.parametrize(
     "guide",
-    marked(GUIDES, pytest.mark.nightly, except_for=MAIN_GUIDES),
+    marked(
+        [guide for guide in GUIDES if guide != BY_HAND], pytest.mark.nightly, except_for=MAIN_GUIDES
+    ),
     ids=lambda guide: guide.stem,
 )
 def test_guide(guide: Path) -> None:
     follow(guide)
+
+
+@pytest.mark.prometheus
+@pytest.mark.process
+def test_the_cluster_that_is_built_by_hand(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PATH", str(Path(tool("prometheus")).parent), prepend=os.pathsep)
+    follow(BY_HAND)
 
 
 @pytest.mark.long

@@ -54,5 +54,20 @@ def test_a_record_is_read_back_and_a_killed_leader_loses_nothing(
         assert "2000" in shown.split()
         assert f"because broker {killed[1]}, the previous leader, was killed" in shown
 
-        exec(program, {})
-        assert capsys.readouterr().out.endswith(" 1 b'alice' b'hello'\n")
+        add, health, drain = re.findall(
+            r"^\$ pegel (.*?) +#", _example("Replace a lost broker"), re.MULTILINE
+        )
+        adding = [sys.executable, "-m", "pegel", *add.split()]
+        with subprocess.Popen(adding, cwd=tmp_path, stdout=subprocess.PIPE, text=True) as spare:
+            try:
+                assert "node 4 serves" in spare.stdout.readline()
+                assert (
+                    f"pegel cluster drain {killed[1]}" in pegel_command(cluster, *health.split())[1]
+                )
+                code, out, err = pegel_command(cluster, *drain.replace("2", killed[1]).split())
+                assert (code, f"broker {killed[1]} is empty" in out) == (0, True), err
+
+                exec(program, {})
+                assert capsys.readouterr().out.endswith(" 1 b'alice' b'hello'\n")
+            finally:
+                spare.terminate()

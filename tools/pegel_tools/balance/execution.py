@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from pegel.admin.admin import Admin
 from pegel.errors import PegelError
@@ -30,11 +30,18 @@ Sizes = dict[tuple[str, int, int], int]
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """The input of the planner; ``moving`` are partitions with a reassignment in progress."""
+    """The input of the planner; ``moving`` are the reassignments in progress."""
 
     brokers: tuple[BrokerLoad, ...]
     partitions: tuple[PartitionLoad, ...]
-    moving: frozenset[TopicPartition]
+    moving: tuple[Move, ...]
+
+    def with_moving(
+        self, planned: Sequence[Move], matters: Callable[[Move], bool]
+    ) -> tuple[Move, ...]:
+        """Add the reassignments in progress that the plan counts on, so that they are awaited."""
+        changed = {move.partition for move in planned}
+        return (*planned, *(m for m in self.moving if m.partition not in changed and matters(m)))
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +49,7 @@ class Progress:
     """How far the moves of a plan have got.
 
     ``rate`` is in bytes per second; ``seconds_left`` is None until it can be estimated.
+    ``awaited``: brokers that are down, and without which some of the moves cannot finish.
     """
 
     moves_done: int
@@ -50,6 +58,7 @@ class Progress:
     bytes_total: int
     seconds_left: float | None = None
     rate: float = 0.0
+    awaited: tuple[int, ...] = ()
 
 
 @dataclass(slots=True)
@@ -67,15 +76,21 @@ async def look(admin: Admin, timeout: float) -> Cluster:
         admin.list_reassignments(timeout=timeout),
         replica_sizes(admin, timeout),
     )
-    targets = {move.partition: move.target for move in moves}
+    by_partition = {move.partition: move for move in moves}
     brokers = tuple(BrokerLoad(b.node_id, b.rack, not b.fenced) for b in described.brokers)
-    partitions = []
+    partitions, moving = [], []
     for topic in topics:
         for p in topic.partitions:
             key = TopicPartition(topic.name, p.partition)
             size = max((sizes.get((*key, broker), 0) for broker in p.replicas), default=0)
-            partitions.append(PartitionLoad(key, targets.get(key, p.replicas), size))
-    return Cluster(brokers, tuple(partitions), frozenset(targets))
+            replicas, adding = p.replicas, tuple[int, ...]()
+            if move := by_partition.get(key):
+                replicas, adding = move.target, move.adding
+                before = tuple(b for b in move.replicas if b not in adding)
+                moving.append(Move(key, before, replicas, size, (), is_under_way=True))
+            behind = tuple(b for b in replicas if b not in p.isr)
+            partitions.append(PartitionLoad(key, replicas, size, behind, adding, p.leader >= 0))
+    return Cluster(brokers, tuple(partitions), tuple(moving))
 
 
 async def replica_sizes(admin: Admin, timeout: float) -> Sizes:
@@ -109,8 +124,12 @@ async def carry_out(
         await read_limit(admin, timeout)
     outcome = ExecutionResult()
     # Moves without copying take effect at once and unblock others.
-    waiting = deque(sorted(moves, key=lambda move: bool(move.added)))
-    running: dict[TopicPartition, Move] = {}
+    waiting = deque(sorted((m for m in moves if not m.is_under_way), key=lambda m: bool(m.added)))
+    running = {move.partition: move for move in moves if move.is_under_way}
+    if running and limit is not None:
+        await set_limit(admin, limit, timeout)
+    down: set[int] = set()
+    were_down: set[int] = set()
     meter = _Meter(clock, moves)
     sizes: Sizes = {}
     while waiting or running:
@@ -134,13 +153,17 @@ async def carry_out(
             meter.finish(running.pop(partition))
         if _copies(running):
             with suppress(PegelError):  # a broker is down; this is only needed for the progress
+                brokers = (await admin.describe_cluster(timeout=timeout)).brokers
+                down = {broker.node_id for broker in brokers if broker.fenced}
+                were_down |= down
                 sizes = await replica_sizes(admin, timeout)
-        on_progress(meter.read(list(running.values()), sizes))
+        progress = meter.read(list(running.values()), sizes)
+        on_progress(replace(progress, awaited=_awaited(running.values(), down)))
         if running:
             await asyncio.sleep(POLL_INTERVAL)
     if limit is not None and not await admin.list_reassignments(timeout=timeout):
         await set_limit(admin, None, timeout)
-    await _check(admin, moves, timeout, outcome)
+    await _check(admin, moves, were_down, timeout, outcome)
     done = [move.partition for move in moves if move.partition not in outcome.failed]
     if done:
         await admin.elect_leaders(done, timeout=timeout)
@@ -151,17 +174,33 @@ def _copies(running: dict[TopicPartition, Move]) -> bool:
     return any(move.added for move in running.values())
 
 
+def _awaited(running: Iterable[Move], down: set[int]) -> tuple[int, ...]:
+    """The receivers that are down, and the brokers of partitions that have no live source."""
+    found: set[int] = set()
+    for move in running:
+        found |= down.intersection(move.added)
+        found |= set(move.before) if down.issuperset(move.before) else set()
+    return tuple(sorted(found))
+
+
 async def _check(
-    admin: Admin, moves: Sequence[Move], timeout: float, outcome: ExecutionResult
+    admin: Admin,
+    moves: Sequence[Move],
+    were_down: set[int],
+    timeout: float,
+    outcome: ExecutionResult,
 ) -> None:
-    """Moves that somebody else cancelled or changed have ended as well."""
+    """Moves that somebody else cancelled or changed have ended as well.
+
+    A move has still done its job if another broker took the place of one that was down.
+    """
     topics = {t.name: t for t in await admin.list_topics(internal=True, timeout=timeout)}
     for move in moves:
         topic = topics.get(move.partition.topic)
         if topic is None or move.partition in outcome.failed:
             continue  # deleted in the meantime
         replicas = topic.partitions[move.partition.partition].replicas
-        if set(replicas) != set(move.after):
+        if len(replicas) != len(move.after) or not were_down >= set(move.after) - set(replicas):
             outcome.failed[move.partition] = f"it ended with the replicas {list(replicas)}"
 
 

@@ -30,22 +30,30 @@ class PartitionLoad:
     """One partition, as the planner sees it.
 
     ``replicas``: preferred leader first. ``size_bytes`` is the size of a single replica.
+    ``behind``: the replicas that are not in sync. ``adding``: those that a move is still copying.
     """
 
     partition: TopicPartition
     replicas: tuple[int, ...]
     size_bytes: int = 0
+    behind: tuple[int, ...] = ()
+    adding: tuple[int, ...] = ()
+    has_leader: bool = True
 
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """New replicas for one partition, and the reasons, in words."""
+    """New replicas for one partition, and the reasons, in words.
+
+    ``is_under_way``: the move was started earlier, and only has to be waited for.
+    """
 
     partition: TopicPartition
     before: tuple[int, ...]
     after: tuple[int, ...]
     size_bytes: int
     reasons: tuple[str, ...]
+    is_under_way: bool = False
 
     @property
     def added(self) -> tuple[int, ...]:

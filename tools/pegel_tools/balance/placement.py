@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from heapq import heapify, heappop, heappush
 
-from pegel_tools.balance.model import BrokerLoad, PartitionLoad
+from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad, Plan, shares
 
 
 class Placement:
@@ -13,8 +13,8 @@ class Placement:
 
     Partitions are identified by their index in ``partitions``.
 
-    Invariants: no broker has two replicas of a partition; the number of replicas of a partition
-    never changes; ``count``, ``size`` and ``holds`` are consistent with ``replicas``.
+    Invariants: no broker has two replicas of a partition; only ``add`` and ``drop`` change the
+    number of its replicas; ``count``, ``size`` and ``holds`` are consistent with ``replicas``.
     """
 
     def __init__(
@@ -48,15 +48,49 @@ class Placement:
         replicas = self.replicas[number]
         assert receiver not in replicas
         replicas[replicas.index(giver)] = receiver
-        size = self.partitions[number].size_bytes
-        if giver in self.count:  # brokers that are being emptied are not counted
+        self._release(number, giver)
+        self._receive(number, receiver)
+        self.reasons.setdefault(number, []).append(reason)
+
+    def add(self, number: int, receiver: int) -> None:
+        """Give a partition one more replica, last in the order of preference."""
+        assert receiver not in self.replicas[number]
+        self.replicas[number].append(receiver)
+        self._receive(number, receiver)
+
+    def drop(self, number: int, giver: int) -> None:
+        """Take one replica from a partition."""
+        self.replicas[number].remove(giver)
+        self._release(number, giver)
+
+    def _release(self, number: int, giver: int) -> None:
+        if giver in self.count:  # brokers that are down or being emptied are not counted
             self.count[giver] -= 1
-            self.size[giver] -= size
+            self.size[giver] -= self.partitions[number].size_bytes
             del self.holds[giver][number]
             heappush(self._heap, (self.count[giver], self.size[giver], giver))
-        self._add_replica(number, receiver, size)
+
+    def _receive(self, number: int, receiver: int) -> None:
+        self._add_replica(number, receiver, self.partitions[number].size_bytes)
         heappush(self._heap, (self.count[receiver], self.size[receiver], receiver))
-        self.reasons.setdefault(number, []).append(reason)
+
+    def plan(self) -> Plan:
+        """The moves that lead to this placement, for the partitions that have ``reasons``."""
+        before = self.partitions
+        after = [
+            PartitionLoad(p.partition, tuple(r), p.size_bytes)
+            for p, r in zip(before, self.replicas, strict=True)
+        ]
+        moves = [
+            Move(p.partition, p.replicas, after[n].replicas, p.size_bytes, tuple(reasons))
+            for n, reasons in self.reasons.items()
+            if (p := before[n]).replicas != after[n].replicas
+        ]
+        return Plan(
+            tuple(sorted(moves, key=lambda move: move.partition)),
+            shares(self.rack, before),
+            shares(self.rack, after),
+        )
 
     @property
     def total_count(self) -> int:

@@ -21,14 +21,13 @@ from heapq import heapify, heappop, heappush
 from itertools import chain
 
 from pegel.runtime.plurals import counted
+from pegel.types import TopicPartition
 from pegel_tools.balance.leaders import spread_leaders
 from pegel_tools.balance.model import (
     BrokerLoad,
-    Move,
     PartitionLoad,
     Plan,
     PlanError,
-    shares,
 )
 from pegel_tools.balance.placement import Placement
 
@@ -44,6 +43,7 @@ def plan(
     partitions: Sequence[PartitionLoad],
     *,
     leaving: Collection[int] = (),
+    stuck: Collection[TopicPartition] = (),
     balance: bool = True,
     bytes_tolerance: float = 0.2,
     bytes_slack: int = BYTES_SLACK,
@@ -51,6 +51,7 @@ def plan(
     """Moves that empty the ``leaving`` brokers and, with ``balance``, balance the others.
 
     Args:
+        stuck: partitions that keep their replicas on the ``leaving`` brokers.
         bytes_tolerance: how much a broker's bytes may differ from the mean, as a fraction of it.
         bytes_slack: a difference from the mean that is always acceptable; less is not worth
             copying.
@@ -64,8 +65,8 @@ def plan(
         known = ", ".join(str(b.node_id) for b in sorted(brokers, key=lambda b: b.node_id))
         raise PlanError(f"there is no broker {min(unknown)}; the brokers are {known}")
     state = Placement(brokers, partitions, gone)
-    _check_room(state, partitions, gone)
-    _evacuate(state, gone)
+    _check_room(state, [p for p in partitions if p.partition not in stuck], gone)
+    _evacuate(state, gone, stuck)
     # An exchange may make others possible, so repeat until nothing changes.
     moved = -1
     for _ in range(PASSES_MAX if balance else 0):
@@ -76,21 +77,18 @@ def plan(
         _even_counts(state)
         _even_bytes(state, bytes_tolerance, bytes_slack)
     spread_leaders(state, everywhere=balance)
-    moves = [
-        Move(p.partition, p.replicas, tuple(state.replicas[n]), p.size_bytes, tuple(reasons))
-        for n, reasons in sorted(state.reasons.items())
-        for p in [partitions[n]]
-        if p.replicas != tuple(state.replicas[n])
-    ]
-    after = [
-        PartitionLoad(p.partition, tuple(state.replicas[n]), p.size_bytes)
-        for n, p in enumerate(partitions)
-    ]
-    ids = [b.node_id for b in brokers]
-    return Plan(
-        tuple(sorted(moves, key=lambda move: move.partition)),
-        shares(ids, partitions),
-        shares(ids, after),
+    return state.plan()
+
+
+def beyond_repair(
+    brokers: Sequence[BrokerLoad], partitions: Sequence[PartitionLoad], dead: int
+) -> frozenset[TopicPartition]:
+    """Partitions whose replica on a dead broker has no leader to copy from, or nowhere to go."""
+    live = {b.node_id for b in brokers if b.live}
+    return frozenset(
+        p.partition
+        for p in partitions
+        if dead in p.replicas and (not p.has_leader or live.issubset(p.replicas))
     )
 
 
@@ -102,7 +100,8 @@ def _check_room(state: Placement, partitions: Sequence[PartitionLoad], leaving: 
     cramped = {
         p.partition.topic: len(p.replicas)
         for p in partitions
-        if len(p.replicas) > left and leaving & set(p.replicas)
+        if (moved := leaving.intersection(p.replicas))
+        and len(moved) > len(set(state.staying).difference(p.replicas))
     }
     if cramped:
         topic, factor = max(cramped.items(), key=lambda item: (item[1], item[0]))
@@ -111,12 +110,14 @@ def _check_room(state: Placement, partitions: Sequence[PartitionLoad], leaving: 
         raise PlanError(
             f"broker {who} cannot be emptied: {topic!r} has {counted(factor, 'replica')}{others}, "
             f"and only {counted(left, 'live broker')} would be left; start another broker "
-            "first, or give the topic fewer replicas"
+            f"first, or give the topic fewer replicas (pegel topics alter {topic} --replication N)"
         )
 
 
-def _evacuate(state: Placement, leaving: set[int]) -> None:
+def _evacuate(state: Placement, leaving: set[int], stuck: Collection[TopicPartition]) -> None:
     for number, replicas in enumerate(state.replicas):
+        if state.partitions[number].partition in stuck:
+            continue
         for giver in [b for b in replicas if b in leaving]:
             receiver = _receiver(state, number, giver)
             state.move(number, giver, receiver, f"broker {giver} is being emptied")

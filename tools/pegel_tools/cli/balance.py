@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -12,17 +12,18 @@ import click
 from pegel.runtime.plurals import counted, span
 from pegel_tools.cli.move_progress import apply, pace_text
 from pegel_tools.cli.options import cluster_options, connect, explain, fail, json_option, run
-from pegel_tools.cli.output import echo, highlight, numbers, print_json, print_table
-from pegel_tools.cli.rates import rate_text, size_text
+from pegel_tools.cli.output import echo, highlight, numbers, print_json, print_table, warn_unchecked
 from pegel_tools.cli.value_types import NODE, PARTITION, RATE, SECONDS
 from pegel_tools.dry_run.quorum_impact import files_of_removed
 from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.sizes import rate_text, size_text
 
 if TYPE_CHECKING:
     from pegel.admin.types import Reassignment
     from pegel.client import AsyncClient
     from pegel_tools.balance.execution import Cluster
     from pegel_tools.balance.model import Move, Plan
+    from pegel_tools.health.rebuilds import Rebuild
 
 ROWS_SHOWN = 40
 _LOOK_INTERVAL = 0.02
@@ -90,12 +91,18 @@ def balance(
         from pegel_tools.balance.execution import look
         from pegel_tools.balance.planner import plan
 
+        were_live: set[int] = set()
+
         async def once(*, known: bool = False) -> tuple[bool, str]:
             """Whether it is balanced (reported only if not ``known`` yet), and what failed."""
+            nonlocal were_live
             found = await look(client.admin, timeout)
             planned = plan(found.brokers, found.partitions)
+            live = {broker.node_id for broker in found.brokers if broker.live}
+            known, were_live = known and live == were_live, live
             if planned.moves or as_json or not known:
-                show_plan(planned, found, show_all=show_all, as_json=as_json)
+                rebuilds = await _rebuilds(client, found, timeout)
+                show_plan(planned, found, rebuilds, show_all=show_all, as_json=as_json)
             if not planned.moves:
                 return True, ""
             if not (carry_out or watch):
@@ -149,26 +156,84 @@ async def drain(
     Then you can stop the broker and remove it (pegel cluster remove). Refused if too few brokers
     would remain for a topic's replicas.
 
+    If the broker is down, its replicas are rebuilt from the others now, instead of after
+    replica.replacement.timeout.ms. Replicas that cannot be rebuilt stay, and the exit code is 1.
+
     \b
     pegel cluster drain 3 --dry-run
     pegel cluster drain 3
     pegel cluster drain 3 --limit 20MB/s   copy at most 20 MB/s to each broker
     """
     from pegel_tools.balance.execution import look
-    from pegel_tools.balance.planner import plan
+    from pegel_tools.balance.planner import beyond_repair, plan
 
     async with connect(bootstrap, timeout) as client:
         found = await look(client.admin, timeout)
-        planned = plan(found.brokers, found.partitions, leaving=[node], balance=False)
-        show_plan(planned, found, show_all=show_all, as_json=as_json)
-        if dry_run:
-            return
-        if planned.moves:
-            failed = await apply(client, planned.moves, timeout, concurrent, limit, quiet=as_json)
+        is_down = any(b.node_id == node and not b.live for b in found.brokers)
+        stuck = beyond_repair(found.brokers, found.partitions, node) if is_down else frozenset()
+        planned = plan(found.brokers, found.partitions, leaving=[node], stuck=stuck, balance=False)
+        if planned.moves or as_json:
+            show_plan(planned, found, show_all=show_all, as_json=as_json)
+        todo = found.with_moving(planned.moves, lambda move: node in move.removed)
+        if todo and not dry_run:
+            failed = await apply(client, todo, timeout, concurrent, limit, quiet=as_json)
             if failed:
                 fail(failed)
-        if not as_json:
-            echo(f"broker {node} is empty: stop it, then run `pegel cluster remove {node}`")
+        if stuck:
+            fail(
+                f"broker {node} cannot be emptied: {counted(len(stuck), 'partition')}, such as "
+                f"{min(stuck)}, {'has' if len(stuck) == 1 else 'have'} no spare broker or no "
+                "leader to copy from; `pegel cluster health` says which"
+            )
+        if as_json or (dry_run and planned.moves):
+            return
+        if dry_run and todo:
+            echo(f"broker {node} is being emptied already: `pegel cluster moves` shows the moves")
+        else:
+            first = "if it is gone for good," if is_down else "stop it, then"
+            echo(f"broker {node} is empty: {first} run `pegel cluster remove {node}`")
+
+
+async def _rebuilds(client: AsyncClient, found: Cluster, timeout: float) -> list[Rebuild]:
+    """The brokers that are down and still have replicas, which no plan of ``balance`` moves."""
+    from pegel_tools.health.reading import read_rebuilds
+    from pegel_tools.health.unchecked import Gaps
+
+    if all(broker.live for broker in found.brokers):
+        return []
+    gaps = Gaps()
+    cluster = await client.admin.describe_cluster(timeout=timeout)
+    rebuilds = await read_rebuilds(client, cluster, timeout, gaps)
+    warn_unchecked(gaps)
+    return [rebuild for rebuild in rebuilds.values() if rebuild.replicas]
+
+
+async def change_replication(
+    client: AsyncClient,
+    topic: str,
+    factor: int,
+    timeout: float,
+    *,
+    concurrent: int,
+    limit: float | None,
+    dry_run: bool,
+    quiet: bool,
+) -> Plan:
+    """Show a plan for a topic's new replication factor, carry it out, and wait for its end."""
+    from pegel_tools.balance.execution import look
+    from pegel_tools.balance.replication import plan_replication
+
+    await client.admin.describe_topic(topic, timeout=timeout)  # fails if there is no such topic
+    found = await look(client.admin, timeout)
+    planned = plan_replication(found.brokers, found.partitions, topic, factor)
+    if planned.moves and not quiet:
+        show_plan(planned, found, show_all=False, as_json=False)
+    todo = found.with_moving(planned.moves, lambda move: move.partition.topic == topic)
+    if todo and not dry_run:
+        failed = await apply(client, todo, timeout, concurrent, limit, quiet=quiet)
+        if failed:
+            fail(failed)
+    return planned
 
 
 @click.command()
@@ -418,15 +483,25 @@ async def _until_forgotten(client: AsyncClient, node: int, timeout: float) -> No
 # -- output
 
 
-def show_plan(planned: Plan, found: Cluster, *, show_all: bool, as_json: bool) -> None:
+def show_plan(
+    planned: Plan,
+    found: Cluster,
+    rebuilds: Sequence[Rebuild] = (),
+    *,
+    show_all: bool,
+    as_json: bool,
+) -> None:
     """Show the plan as a diff with reasons, and every broker's share before and after."""
     if as_json:
-        print_json(_document(planned))
+        print_json({**plan_document(planned), "rebuilds": [one.document() for one in rebuilds]})
         return
+    for rebuild in rebuilds:
+        for line in rebuild.lines():
+            echo(highlight(line, "yellow"))
     if found.moving:
         echo(f"{counted(len(found.moving), 'partition')} already moving; the plan counts on that")
     if not planned.moves:
-        echo("balanced: nothing to move")
+        echo("nothing else can be moved now" if rebuilds else "balanced: nothing to move")
         return
     shown = planned.moves if show_all else planned.moves[:ROWS_SHOWN]
     rows = [
@@ -468,7 +543,7 @@ def _change(before: int, after: int, show: Callable[[int], str] = str) -> str:
     return show(after) if show(before) == show(after) else f"{show(before)} → {show(after)}"
 
 
-def _document(planned: Plan) -> dict[str, object]:
+def plan_document(planned: Plan) -> dict[str, object]:
     return {
         "moves": [
             {

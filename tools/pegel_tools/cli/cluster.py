@@ -17,12 +17,25 @@ from pegel_tools.cli.features import features
 from pegel_tools.cli.group import OpenGroup
 from pegel_tools.cli.kill_leader import kill_leader
 from pegel_tools.cli.options import cluster_options, connect, json_option
-from pegel_tools.cli.output import echo, highlight, print_json, print_table, warn_outdated
+from pegel_tools.cli.output import (
+    echo,
+    highlight,
+    numbers,
+    print_json,
+    print_table,
+    warn_outdated,
+    warn_unchecked,
+)
 from pegel_tools.cli.quorum import quorum
 from pegel_tools.health.optional_apis import if_supported
 
 if TYPE_CHECKING:
-    from pegel.admin.types import ClusterDescription, Reassignment, TopicDescription
+    from pegel.admin.types import (
+        ClusterDescription,
+        QuorumDescription,
+        Reassignment,
+        TopicDescription,
+    )
 
 
 @click.group(cls=OpenGroup, entry_point_group="pegel.commands.cluster")
@@ -93,7 +106,8 @@ async def describe(bootstrap: str, timeout: float, as_json: bool) -> None:
     pegel cluster describe --json | jq '.brokers | length'
     """
 
-    from pegel_tools.health.reading import fresh_cluster
+    from pegel_tools.health.reading import fresh_cluster, read_quorum
+    from pegel_tools.health.unchecked import Gaps
     from pegel_tools.health.versions import difference, versions_of
 
     async with connect(bootstrap, timeout) as client:
@@ -104,16 +118,22 @@ async def describe(bootstrap: str, timeout: float, as_json: bool) -> None:
         )
         # Only a controller knows them. Without one, this request would hold up the others.
         versions = {} if undecided else await versions_of(client, timeout / 3)
+        # Brokers call one of themselves the controller if the active one is no broker.
+        gaps = Gaps()
+        voting = None if undecided else await read_quorum(client, timeout / 3, gaps)
     if as_json:
         print_json(
             {
                 **_document(found, topics, moves),
                 "versions": versions,
+                "active_controller": None if voting is None else voting.leader_id,
+                "controllers": None if voting is None else [v.node_id for v in voting.voters],
                 "may_be_outdated": undecided is not None,
             }
         )
     else:
-        _print(found, topics, moves, versions)
+        _print(found, topics, moves, versions, voting)
+        warn_unchecked(gaps)
         if hint := difference(versions):
             echo(highlight(hint, "yellow"))
     if undecided is not None:
@@ -181,6 +201,7 @@ def _print(
     topics: list[TopicDescription],
     moves: list[Reassignment],
     versions: Mapping[int, str],
+    voting: QuorumDescription | None,
 ) -> None:
     totals = _totals(topics, moves)
     echo(
@@ -207,6 +228,9 @@ def _print(
     columns = ["broker", "address", "rack", "state", "leads", "replicas", "in sync"]
     columns += ["version"] if versions else []
     print_table(columns, rows, right=(0, 4, 5, 6))
+    if voting is not None:
+        voters = numbers(voter.node_id for voter in voting.voters)
+        echo(f"active controller: node {voting.leader_id} (voters: {voters})")
     if totals["offline"]:
         echo(highlight(f"{counted(totals['offline'], 'partition')} without a leader", "red"))
     if totals["under_replicated"]:

@@ -12,10 +12,12 @@ import click
 from pegel_tools.cli.explain import clock_time
 from pegel_tools.cli.options import cluster_options, connect, json_option, run
 from pegel_tools.cli.options import explain as one_line
-from pegel_tools.cli.output import echo, highlight, print_json
+from pegel_tools.cli.output import echo, echo_wrapped, highlight, print_json
 
 if TYPE_CHECKING:
     from pegel.admin.events import ClusterEvent
+    from pegel_tools.health.causes import Incident
+    from pegel_tools.health.problem import Problem
 
 _FOLLOW_WAIT = 5.0
 # Exit code, in addition to those of ``Health``.
@@ -110,6 +112,7 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     pegel cluster health || pegel cluster events --last 20
     """
     from pegel.errors import AuthenticationError, AuthorizationError, PegelError, is_shut_out
+    from pegel_tools.health.causes import find_incidents
     from pegel_tools.health.diagnosis import Examination, examine
     from pegel_tools.health.health import Health, Problem, worst
     from pegel_tools.health.problem import document
@@ -138,12 +141,14 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
         _print_unknown(refused, as_json)
         sys.exit(_UNKNOWN)
     problems = found.problems
+    rebuilds = {} if found.verdict is None else found.verdict.rebuilds
     state = worst(problems)
     if as_json:
         print_json(
             {
                 "health": state.name.lower(),
                 "problems": [document(problem) for problem in problems],
+                "rebuilds": [rebuild.document() for rebuild in rebuilds.values()],
                 "unchecked": found.unchecked,
                 "can_lose": found.can_lose,
                 "can_lose_racks": found.can_lose_racks,
@@ -160,15 +165,48 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
         echo(highlight(state.name.lower(), colours.get(state, "yellow")))
         if state in {Health.DEGRADED, Health.UNAVAILABLE} and found.verdict is not None:
             echo(f"  {found.verdict.headline.text}")
-        for p in problems:
-            # A problem of a healthy cluster is no good news.
-            text = highlight(p.text, "red" if p.health is Health.UNAVAILABLE else "yellow")
-            echo(f"  {text}: {p.command}" if p.command else f"  {text}")
+        for incident in find_incidents(problems, rebuilds):
+            _print_incident(incident)
         if state is Health.DEGRADED and found.can_lose is not None:
             echo(f"  {_can_lose('node', found.can_lose)}")
             if found.can_lose_racks is not None:
                 echo(f"  {_can_lose('rack', found.can_lose_racks)}")
     sys.exit(int(state))
+
+
+def _print_incident(incident: Incident) -> None:
+    """Print the causes, their effects, and then the remedies, each command on a line of its own."""
+    from pegel_tools.health.rebuilds import purpose_of
+
+    first, *others = incident.causes
+    if not (others or incident.effects or incident.outlook):
+        echo(f"  {_coloured(first)}: {first.command}" if first.command else f"  {_coloured(first)}")
+        return
+    for cause in incident.causes:
+        echo(f"  {_coloured(cause)}")
+        for step in incident.outlook_of(cause):
+            echo_wrapped("    - ", step.text)
+    if others and incident.effects:
+        echo("  as a result:")
+    for effect in incident.effects:
+        echo_wrapped("    - ", effect.text, _colour(effect))
+    for cause in incident.causes:
+        whose = f" for broker {cause.about['broker']}" if others else ""
+        echo(f"    remedy{whose}: {cause.command}")
+        for step in incident.outlook_of(cause):
+            if step.command:
+                echo(f"    or, {purpose_of(step)}: {step.command}")
+
+
+def _coloured(problem: Problem) -> str:
+    return highlight(problem.text, _colour(problem))
+
+
+def _colour(problem: Problem) -> str:
+    """A problem of a healthy cluster is no good news."""
+    from pegel_tools.health.problem import Health
+
+    return "red" if problem.health is Health.UNAVAILABLE else "yellow"
 
 
 def _can_lose(what: str, safe: Sequence[object]) -> str:

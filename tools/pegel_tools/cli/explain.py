@@ -113,11 +113,19 @@ def _print_all(found: list[Explanation], obstacles: dict[int, Obstacle]) -> None
     rows = []
     for e in found:
         told = [e.why, *e.outlook.sentences]
-        if e.partition in obstacles:
-            told.append(_in_words(obstacles[e.partition]))
         leader = e.outlook.leader if e.outlook.leader >= 0 else "none"
         rows.append([e.partition, leader, highlight("; ".join(told), _colour(e))])
     print_table(["partition", "leader", "why, and what comes next"], rows, right=(0, 1))
+    # These lines have commands, which a cell of the table would break.
+    for partition, obstacle in obstacles.items():
+        echo(highlight(f"Partition {partition}: {_in_words(obstacle)}", "yellow"))
+    _print_rebuilds(found)
+
+
+def _print_rebuilds(found: list[Explanation]) -> None:
+    for rebuild in {one.broker: one for e in found for one in e.rebuilds}.values():
+        for line in rebuild.lines():
+            echo(highlight(_sentence(line), "yellow"))
 
 
 def _in_words(obstacle: Obstacle) -> str:
@@ -132,6 +140,7 @@ def _print_one(e: Explanation, obstacle: Obstacle | None, last: int) -> None:
     echo(_sentence(e.why) + since)
     for sentence in e.outlook.sentences:
         echo(highlight(_sentence(sentence), _colour(e)))
+    _print_rebuilds([e])
     if obstacle is not None:
         echo(highlight(_sentence(_in_words(obstacle)), "yellow"))
     shown = e.timeline[-last:]

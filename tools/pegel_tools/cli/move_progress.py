@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from pegel.runtime.plurals import counted
 from pegel_tools.cli.output import echo
-from pegel_tools.cli.rates import rate_text, size_text
+from pegel_tools.sizes import rate_text, size_text
 
 if TYPE_CHECKING:
     from pegel.client import AsyncClient
@@ -38,12 +38,25 @@ async def apply(
     from pegel_tools.balance.execution import carry_out
 
     async def go(on_progress: Callable[[Progress], None]) -> ExecutionResult:
+        awaited: set[int] = set()
+
+        def report(now: Progress) -> None:
+            for broker in sorted(set(now.awaited) - awaited):
+                echo(
+                    f"waiting for broker {broker}, which is down: start it again, or see what "
+                    "else can be done with `pegel cluster health`",
+                    err=True,
+                )
+            awaited.clear()
+            awaited.update(now.awaited)
+            on_progress(now)
+
         return await carry_out(
             client.admin,
             RealClock(),
             planned,
             timeout,
-            on_progress,
+            report,
             concurrent=concurrent,
             limit=limit,
         )
@@ -65,7 +78,8 @@ async def apply(
     if outcome.failed:
         partition, why = next(iter(outcome.failed.items()))
         return (
-            f"{len(outcome.failed)} of {counted(len(planned), 'move')} failed; {partition}: {why}"
+            f"{len(outcome.failed)} of {counted(len(planned), 'move')} failed, so run this command "
+            f"again for a new plan; {partition}: {why}"
         )
     if not quiet:
         echo(f"moved {counted(len(planned), 'partition')}")

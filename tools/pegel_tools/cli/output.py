@@ -9,7 +9,9 @@ from __future__ import annotations
 import base64
 import json
 import re
+import shutil
 import sys
+import textwrap
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
@@ -29,6 +31,17 @@ _COLOURED = re.compile("([\ud801-\ud803])([^\ud800]*)\ud800")
 def echo(text: str, *, err: bool = False) -> None:
     """Print one line."""
     click.echo(_shown(text, colours=sys.stdout.isatty() and not err), err=err)
+
+
+def echo_wrapped(prefix: str, text: str, colour: str = "") -> None:
+    """Print a list item. On a terminal, it is wrapped between words, below its own beginning."""
+    lines = [text]
+    if sys.stdout.isatty():
+        width = max(20, shutil.get_terminal_size().columns - len(prefix))
+        lines = textwrap.wrap(text, width, break_long_words=False, break_on_hyphens=False)
+    for number, line in enumerate(lines):
+        indent = " " * len(prefix) if number else prefix
+        echo(indent + (highlight(line, colour) if colour else line))
 
 
 def show_progress(text: str) -> None:

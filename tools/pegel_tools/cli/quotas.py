@@ -12,8 +12,8 @@ import click
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.options import cluster_options, connect, json_option
 from pegel_tools.cli.output import echo, print_json, print_table
-from pegel_tools.cli.rates import rate_text
 from pegel_tools.cli.value_types import RATE, Number, Typed
+from pegel_tools.sizes import rate_text
 
 if TYPE_CHECKING:
     from pegel.admin.types import ClientQuota, ThrottledClient

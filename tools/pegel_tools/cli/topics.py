@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Unpack
 
@@ -9,6 +10,12 @@ import click
 
 from pegel.runtime.plurals import counted
 from pegel_tools.addons.queues.dead_letters.command import dead_letters
+from pegel_tools.cli.balance import (
+    change_replication,
+    concurrent_option,
+    limit_option,
+    plan_document,
+)
 from pegel_tools.cli.check import check
 from pegel_tools.cli.configs import (
     ConfigOptions,
@@ -28,18 +35,25 @@ from pegel_tools.health.optional_apis import if_supported
 
 if TYPE_CHECKING:
     from pegel import AsyncClient
-    from pegel.admin.types import TopicDescription
+    from pegel.admin.types import PartitionDescription, TopicDescription
     from pegel.types import TopicPartition
 
 
-_HINTS = dict.fromkeys(
-    ("purge", "truncate", "clear", "empty"),
-    "To delete all records and keep the topic, run `pegel topics trim NAME --all --execute`.",
-) | dict.fromkeys(
-    ("count", "size", "offsets"),
-    "`pegel topics describe NAME` shows where each partition starts and ends. To count the records "
-    "exactly, run `pegel consume NAME --from-beginning --exit-at-end --json | wc -l`.",
-)
+_HINTS = {
+    **dict.fromkeys(
+        ("purge", "truncate", "clear", "empty"),
+        "To delete all records and keep the topic, run `pegel topics trim NAME --all --execute`.",
+    ),
+    **dict.fromkeys(
+        ("count", "size", "offsets"),
+        "`pegel topics describe NAME` shows where each partition starts and ends. To count the "
+        "records exactly, run `pegel consume NAME --from-beginning --exit-at-end --json | wc -l`.",
+    ),
+    **dict.fromkeys(
+        ("replicate", "replication", "replicas", "reassign"),
+        "To change the number of replicas, run `pegel topics alter NAME --replication N`.",
+    ),
+}
 
 
 @click.group(cls=Group, hints=_HINTS)
@@ -135,22 +149,29 @@ async def create(
     else:
         echo(f"created topic {name}" if created else f"topic {name} already exists")
     if replication is None and replicas == 1:
-        echo(_ONE_REPLICA, err=True)
-    minimum = settings.get("min.insync.replicas", "").strip()
-    if replicas and minimum.isdecimal() and int(minimum) > replicas:
+        _warn_of_one_replica(name)
+    if replicas:
+        _warn_of_minimum(name, settings.get("min.insync.replicas", ""), replicas)
+
+
+def _warn_of_one_replica(name: str) -> None:
+    echo(
+        "pegel: it has only one replica: while its broker is down, nobody can read or write it, "
+        "and its records are lost with that disk; to keep them on three brokers, run",
+        err=True,
+    )
+    echo(f"  pegel topics alter {name} --replication 3", err=True)
+
+
+def _warn_of_minimum(name: str, minimum: str, replicas: int) -> None:
+    if minimum.strip().isdecimal() and int(minimum) > replicas:
         echo(
-            f"pegel: min.insync.replicas is {minimum}, but the topic has only "
+            f"pegel: min.insync.replicas is {int(minimum)}, but the topic has only "
             f"{counted(replicas, 'replica')}: writes with acks=all need every replica in sync; "
             f"to change the setting, run `pegel topics configs {name} --set "
             "min.insync.replicas=N`",
             err=True,
         )
-
-
-_ONE_REPLICA = (
-    "pegel: it has only one replica: while its broker is down, nobody can read or write it, and "
-    "its records are lost with that disk; --replication 3 keeps them on three brokers"
-)
 
 
 async def _replication(client: AsyncClient, name: str) -> int | None:
@@ -163,35 +184,91 @@ async def _replication(client: AsyncClient, name: str) -> int | None:
 
 
 @topics.command()
-@click.argument("names", nargs=-1, required=True)
+@click.argument("names", nargs=-1)
 @cluster_options
+@click.option(
+    "--under-replicated",
+    "only_short",
+    is_flag=True,
+    help="Only the partitions that lack an in-sync replica; without NAMES, of all topics.",
+)
 @json_option("Print one JSON document, or one per line for several topics.")
-async def describe(names: tuple[str, ...], bootstrap: str, timeout: float, as_json: bool) -> None:
+async def describe(
+    names: tuple[str, ...], bootstrap: str, timeout: float, only_short: bool, as_json: bool
+) -> None:
     """Show the leaders, replicas, in-sync replicas, epochs and offsets of topics.
 
     \b
     pegel topics describe orders
+    pegel topics describe --under-replicated
     """
     from pegel_tools.health.diagnosis import describe_without_controller
     from pegel_tools.health.health import under_replicated
     from pegel_tools.health.reading import fresh_cluster, read_damage
 
+    if not names and not only_short:
+        raise click.UsageError(
+            "give the NAMES of topics (see `pegel topics list`), or --under-replicated"
+        )
+
     async with connect(bootstrap, timeout) as client:
         _, undecided = await fresh_cluster(client, timeout)
         if undecided is not None:
             warn_outdated()
+        if only_short:
+            await _describe_short(client, names, timeout, as_json, has_controller=undecided is None)
+            return
         for name in names:
             if undecided is None:
                 topic = await client.admin.describe_topic(name, offsets=True, timeout=timeout)
             else:
                 topic = await describe_without_controller(client, name, timeout)
             if as_json:
-                print_json(_details(topic))
+                print_json(_details(topic, topic.partitions))
             elif undecided is not None:  # only a controller knows about moves and damage
                 _print_topic(topic, under_replicated([topic], ()))
             else:
                 _print_topic(topic, await _short(client, [topic], timeout))
                 _print_damage(topic, await read_damage(client, [topic], timeout))
+
+
+async def _describe_short(
+    client: AsyncClient,
+    names: Sequence[str],
+    timeout: float,
+    as_json: bool,
+    *,
+    has_controller: bool,
+) -> None:
+    """Offsets are left out: the leaders of these partitions may not respond."""
+    from pegel_tools.health.health import under_replicated
+
+    if names:
+        found = [await client.admin.describe_topic(name, timeout=timeout) for name in names]
+    else:
+        found = await client.admin.list_topics(internal=True, timeout=timeout)
+    short = await _short(client, found, timeout) if has_controller else under_replicated(found, ())
+    rows = []
+    for topic in sorted(found, key=lambda one: (one.is_internal, one.name)):
+        chosen = [p for p in topic.partitions if p.leader < 0 or (topic.name, p.partition) in short]
+        if as_json and chosen:
+            print_json(_details(topic, chosen))
+        rows += [
+            [
+                topic.name,
+                p.partition,
+                p.leader if p.leader >= 0 else highlight("none", "red"),
+                numbers(p.replicas),
+                numbers(p.isr),
+                highlight(numbers(r for r in p.replicas if r not in p.isr), "yellow"),
+            ]
+            for p in chosen
+        ]
+    if rows and not as_json:
+        columns = ["topic", "partition", "leader", "replicas", "in sync", "missing"]
+        print_table(columns, rows, right=(1, 2), keys=2)
+    elif not as_json:
+        echo(f"no partition{as_seen()} is under-replicated", err=True)
 
 
 @topics.command()
@@ -234,6 +311,15 @@ async def grow(name: str, bootstrap: str, timeout: float, partitions: int, as_js
 @click.option(
     "--partitions", type=PARTITIONS, help="The new number of partitions; it cannot be reduced."
 )
+@click.option(
+    "--replication",
+    type=REPLICAS,
+    help="The new number of replicas of each partition. The command waits until new replicas are "
+    "in sync; the topic can be written throughout.",
+)
+@click.option("--dry-run", is_flag=True, help="With --replication: only show the plan.")
+@concurrent_option
+@limit_option
 @change_options
 @json_option()
 async def alter(
@@ -241,31 +327,63 @@ async def alter(
     bootstrap: str,
     timeout: float,
     partitions: int | None,
+    replication: int | None,
+    dry_run: bool,
+    concurrent: int,
+    limit: float | None,
     to_set: tuple[str, ...],
     unset: tuple[str, ...],
     as_json: bool,
 ) -> None:
-    """Change the configuration of a topic, or its number of partitions.
+    """Change the configuration of a topic, or its number of partitions or replicas.
 
     \b
     pegel topics alter orders --set retention.ms=3600000 --unset cleanup.policy
     pegel topics alter orders --partitions 12
+    pegel topics alter orders --replication 3 --limit 20MB/s
     """
     from pegel.admin.types import ConfigResourceType
 
     changes = parse_changes(to_set, unset)
-    if not changes and partitions is None:
-        raise click.UsageError("give --set, --unset or --partitions")
+    if not changes and partitions is None and replication is None:
+        raise click.UsageError("give --set, --unset or --partitions, or --replication")
+    if replication is None and (dry_run or limit is not None):
+        raise click.UsageError("--dry-run and --limit need --replication")
+    if dry_run and (changes or partitions is not None):
+        raise click.UsageError(
+            "--dry-run shows only a change of --replication: leave out the others"
+        )
 
+    done: dict[str, object] = {"topic": name, "partitions": partitions, "configs": changes}
     async with connect(bootstrap, timeout) as client:
+        # The replicas come first: a higher min.insync.replicas may need them.
+        if replication is not None:
+            planned = await change_replication(
+                client,
+                name,
+                replication,
+                timeout,
+                concurrent=concurrent,
+                limit=limit,
+                dry_run=dry_run,
+                quiet=as_json,
+            )
+            done |= {"replication": replication, "plan": plan_document(planned)}
         if changes:
             await client.admin.alter_config(
                 ConfigResourceType.TOPIC, name, changes, timeout=timeout
             )
         if partitions is not None:
             await client.admin.grow_topic(name, partitions, timeout=timeout)
+        if replication is not None and "min.insync.replicas" not in changes:
+            minimum = await client.admin.topic_settings("min.insync.replicas", [name])
+            _warn_of_minimum(name, minimum.get(name, ""), replication)
     if as_json:
-        print_json({"topic": name, "partitions": partitions, "configs": changes})
+        print_json(done)
+    elif dry_run:
+        echo("nothing was changed; leave out --dry-run to carry out this plan")
+    elif replication is not None:
+        echo(f"altered topic {name}: each partition has {counted(replication, 'replica')}")
     else:
         echo(f"altered topic {name}")
 
@@ -295,7 +413,7 @@ def _summary(topic: TopicDescription) -> dict[str, object]:
     }
 
 
-def _details(topic: TopicDescription) -> dict[str, object]:
+def _details(topic: TopicDescription, chosen: Sequence[PartitionDescription]) -> dict[str, object]:
     partitions = [
         {
             "partition": p.partition,
@@ -307,7 +425,7 @@ def _details(topic: TopicDescription) -> dict[str, object]:
             "start_offset": p.start_offset,
             "end_offset": p.end_offset,
         }
-        for p in topic.partitions
+        for p in chosen
     ]
     return {**_summary(topic), "partitions": partitions}
 

@@ -153,7 +153,10 @@ class Collector:
     async def read_nodes(self, client: AsyncClient, gaps: Gaps) -> None:
         quorum = await reading.read_quorum(client, self._patience.request, gaps)
         nodes = await reading.read_nodes(client, self._patience.request, gaps)
-        self.facts = replace(self.facts, quorum=quorum, nodes=nodes)
+        countdowns = await reading.read_countdowns(
+            client, self.facts.cluster, self._patience.request, gaps
+        )
+        self.facts = replace(self.facts, quorum=quorum, nodes=nodes, countdowns=countdowns)
 
     async def read_transactions(self, client: AsyncClient, gaps: Gaps) -> None:
         held = await reading.held_back(client, self.facts.topics, self._patience.request, gaps)

@@ -49,10 +49,12 @@ from pegel_tools.health.reading import (
     read_history,
     read_levels,
     read_nodes,
+    read_rebuilds,
     read_settings,
     read_writable,
     reserved_bytes,
 )
+from pegel_tools.health.rebuilds import Rebuild
 from pegel_tools.health.unchecked import Gaps
 from pegel_tools.health.verdict import HealthVerdict, judge_in_steps
 
@@ -96,7 +98,10 @@ async def explain_partitions(
     damaged = reported_damage(())
     silent: set[int] = set()
     writable: set[tuple[str, int]] = set()
+    rebuilds: dict[int, Rebuild] = {}
     if undecided is None:
+        if not all(live.issuperset(p.replicas) for p in chosen):
+            rebuilds = await read_rebuilds(client, cluster, timeout / 3, gaps)
         nodes = await read_nodes(client, timeout / 3, gaps)
         slow = {node.node_id: node.slow for node in nodes if node.slow}
         damaged = reported_damage(nodes)
@@ -119,6 +124,7 @@ async def explain_partitions(
             goes_on=(topic, p.partition) in writable,
             silent=silent,
             damaged=damaged.get((topic, p.partition)),
+            rebuilds=rebuilds.values(),
         )
         for p in chosen
     ]

@@ -26,6 +26,7 @@ from pegel.monitoring.reasons import Election, Reason
 from pegel.protocol.fixed_texts import tells_of_lost_disk, with_brokers_named
 from pegel.runtime.plurals import counted
 from pegel_tools.health.damage import advice_on, with_repair
+from pegel_tools.health.rebuilds import Rebuild
 
 # Explanations of the controller's keywords for causes. Unknown ones are shown as they are.
 CAUSES: Mapping[str, str] = {
@@ -67,6 +68,14 @@ CAUSES: Mapping[str, str] = {
     Reason.MOVED: "the move of its replicas has finished",
     Reason.LEADER_MOVES_AWAY: "the previous leader's replica is being moved to another broker",
     Reason.REASSIGNMENT_CANCELLED: "the move of its replicas was cancelled",
+}
+# The causes of the steps of a reassignment.
+MOVES = {
+    Reason.REASSIGNED,
+    Reason.REPLACED,
+    Reason.RACK_IS_BACK,
+    Reason.MOVED,
+    Reason.REASSIGNMENT_CANCELLED,
 }
 # What to do, in one line; docs/runbook.md has the steps (PegelLogCorruption).
 LAST_REPLICA_DAMAGED = (
@@ -122,6 +131,7 @@ class Explanation:
     """The state of one partition, in words.
 
     ``why`` says which broker leads and since when, ``timeline`` how that came about.
+    ``rebuilds`` says what becomes of the replicas of its brokers that are down.
     """
 
     topic: str
@@ -130,6 +140,7 @@ class Explanation:
     leader_since_ms: int
     outlook: Outlook
     timeline: tuple[tuple[int, str], ...]
+    rebuilds: tuple[Rebuild, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -215,6 +226,7 @@ def explain_partition(
     goes_on: bool = False,
     silent: Collection[int] = (),
     damaged: Mapping[int, DamagedReplica] | None = None,
+    rebuilds: Iterable[Rebuild] = (),
 ) -> Explanation:
     """Explain one partition.
 
@@ -229,6 +241,7 @@ def explain_partition(
         goes_on: the leader accepts writes although there is no active controller.
         silent: brokers that do not respond, and that no controller can fence.
         damaged: what brokers report about their damaged replicas of this partition.
+        rebuilds: those of all fenced brokers.
     """
     goes_on = goes_on and not any(replica in silent for replica in partition.isr)
     events = list(history or ())
@@ -265,6 +278,7 @@ def explain_partition(
             repairs=_repairs(partition, damaged or {}),
         ),
         timeline,
+        tuple(rebuild for rebuild in rebuilds if rebuild.broker in partition.replicas),
     )
 
 
@@ -479,6 +493,7 @@ def document(e: Explanation, obstacle: Obstacle | None) -> dict[str, object]:
         "failures_to_no_writes": o.failures_to_no_writes,
         "failures_to_offline": o.failures_to_offline,
         "outlook": list(o.sentences),
+        "rebuilds": [{**one.document(), "lines": one.lines()} for one in e.rebuilds],
         "held_back": None if obstacle is None else asdict(obstacle),
         "timeline": [{"at_ms": at_ms, "text": text} for at_ms, text in e.timeline],
     }
@@ -526,13 +541,7 @@ def _change(e: ClusterEvent) -> str:
         told.append(f"{_numbers(left)} left the in-sync replicas")
     if joined:
         told.append(f"{_numbers(joined)} joined the in-sync replicas")
-    if e.reason in {
-        Reason.REASSIGNED,
-        Reason.REPLACED,
-        Reason.RACK_IS_BACK,
-        Reason.MOVED,
-        Reason.REASSIGNMENT_CANCELLED,
-    }:
+    if e.reason in MOVES:
         told.append(f"replicas are now {_numbers(e.replicas)}")
     if not told:
         told.append(f"epoch {e.leader_epoch}")

@@ -41,6 +41,7 @@ from pegel_tools.health.listings import listed_groups
 from pegel_tools.health.local_nodes import local_nodes
 from pegel_tools.health.optional_apis import if_supported, is_unsupported
 from pegel_tools.health.problem import Health, Problem
+from pegel_tools.health.rebuilds import Rebuild, find_rebuilds
 from pegel_tools.health.unchecked import Cause, Gaps
 from pegel_tools.health.view import newest_levels
 
@@ -187,6 +188,35 @@ async def read_nodes(client: AsyncClient, timeout: float, gaps: Gaps) -> list[No
     """The nodes' reports about each other; only Pegel's brokers have them."""
     asking = if_supported(client.admin.describe_nodes(timeout=timeout), [])
     return await gaps.read("nodes", asking, [])
+
+
+async def read_countdowns(
+    client: AsyncClient, cluster: ClusterDescription, timeout: float, gaps: Gaps
+) -> dict[int, float]:
+    """By fenced broker, the seconds until its replicas are rebuilt; only Pegel reports them."""
+    if not any(broker.fenced for broker in cluster.brokers):
+        return {}
+    asking = if_supported(client.admin.rebuild_countdowns(timeout=timeout), {})
+    return await gaps.read("nodes", asking, {})
+
+
+async def read_rebuilds(
+    client: AsyncClient, cluster: ClusterDescription, timeout: float, gaps: Gaps
+) -> dict[int, Rebuild]:
+    """What becomes of the replicas of fenced brokers; empty if that cannot be found out."""
+    if not any(broker.fenced for broker in cluster.brokers):
+        return {}
+    admin = client.admin
+
+    async def read() -> dict[int, Rebuild]:
+        topics = await admin.list_topics(internal=True, timeout=timeout)
+        moves = await if_supported(admin.list_reassignments(timeout=timeout), [])
+        asking = if_supported(admin.describe_log_dirs(timeout=timeout), [])
+        log_dirs = await gaps.read("disks", asking, [])
+        countdowns = await read_countdowns(client, cluster, timeout, gaps)
+        return find_rebuilds(cluster, topics, moves, log_dirs, countdowns)
+
+    return await gaps.read("reassignments", read(), {})
 
 
 async def read_minimum(

@@ -20,6 +20,7 @@ from pegel.admin.types import (
 )
 from pegel.runtime.plurals import counted
 from pegel.runtime.steps import Steps, at_once
+from pegel_tools.health.causes import find_incidents
 from pegel_tools.health.config_mismatch import Settings, settings_problems
 from pegel_tools.health.health import (
     GroupState,
@@ -47,6 +48,7 @@ from pegel_tools.health.node_findings import (
 )
 from pegel_tools.health.problem import Health, Problem, document, worst, worst_first
 from pegel_tools.health.racks import shared_rack_problems
+from pegel_tools.health.rebuilds import Rebuild, find_rebuilds
 from pegel_tools.health.unchecked import Cause, Unchecked
 from pegel_tools.health.writes import Brokers, Writes, count, name_brokers
 
@@ -73,6 +75,7 @@ class ClusterFacts:
         settings: the settings of the brokers that have told them.
         addon_problems: what the checks of add-ons have found.
         fenced_for: by fenced broker, the controller's keyword for the reason.
+        countdowns: by fenced broker, the seconds until the controller rebuilds its replicas.
         groups: consumer groups with their lag.
         unchecked: what could not be looked at, so that the other facts may lack it.
         others: problems found in other ways.
@@ -104,6 +107,7 @@ class ClusterFacts:
     writable: Collection[tuple[str, int]] = ()
     unchecked: Sequence[Unchecked] = ()
     knows_minimum: bool = True
+    countdowns: Mapping[int, float] = field(default_factory=dict)
 
     @property
     def answering(self) -> set[int]:
@@ -156,12 +160,14 @@ class ClusterFacts:
 class HealthVerdict:
     """The overall health of a cluster.
 
-    ``headline`` says who can write what; its health is that of writes alone.
+    ``headline`` says who can write what; its health is that of writes alone. ``rebuilds`` says
+    what becomes of the replicas of each fenced broker.
     """
 
     headline: Problem
     writes: Writes
     problems: tuple[Problem, ...]
+    rebuilds: Mapping[int, Rebuild] = field(default_factory=dict)
 
     @property
     def health(self) -> Health:
@@ -217,7 +223,14 @@ def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
     if undecided is not None and headline.health is Health.HEALTHY:
         text = "all partitions can be written, but no controller leads"
         headline = _say(Health.DEGRADED, text, "without controller", headline.about)
-    return HealthVerdict(headline, writes, tuple(worst_first(found)))
+    rebuilds: dict[int, Rebuild] = {}
+    # Nothing is rebuilt without a controller, and a hidden topic may have more replicas.
+    is_known = not any(one.what in {"topics", "reassignments"} for one in facts.unchecked)
+    if undecided is None and is_known:
+        rebuilds = find_rebuilds(
+            cluster, facts.topics, facts.moves, facts.log_dirs, facts.countdowns
+        )
+    return HealthVerdict(headline, writes, tuple(worst_first(found)), rebuilds)
 
 
 def _brokers(facts: ClusterFacts, topics: Sequence[TopicDescription]) -> Brokers:
@@ -313,4 +326,5 @@ def verdict_document(verdict: HealthVerdict) -> dict[str, object]:
         "health": verdict.health.name.lower(),
         "headline": document(verdict.headline),
         "problems": [document(problem) for problem in verdict.problems],
+        "incidents": [one.document() for one in find_incidents(verdict.problems, verdict.rebuilds)],
     }

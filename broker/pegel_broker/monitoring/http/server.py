@@ -58,6 +58,7 @@ def routes(
         "/v1/partitions": lambda request: views.partitions_view(components(), request),
         "/v1/groups": lambda _request: views.groups_view(components()),
         "/v1/quorum": lambda _request: views.quorum_view(components()),
+        "/v1/brokers": lambda _request: views.brokers_view(components()),
         "/metrics": metrics.write,
     }
     return quick, slow

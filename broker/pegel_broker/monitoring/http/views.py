@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 from pegel.metrics.http import HttpRequest, Page, json_page
 from pegel.monitoring.accepted import Accepted, accepted
 from pegel.runtime.clock import give_way
+from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted
 from pegel.runtime.version import current_version
 from pegel_broker.coordinator.group.registry import state_of, type_of
@@ -56,13 +57,13 @@ def why_not_ready(node: NodeComponents) -> str:
     elif node.logs is not None and node.logs.loading:
         missing = f"it is {node.logs.loading}"
     elif session is not None and not session.caught_up.is_set():
-        missing = (
+        missing = node.search or (
             _OUT_OF_TOUCH if node.is_out_of_touch else "it has not caught up with the metadata"
         )
     elif session is not None and session.fenced:
         missing = "the controller has fenced it"
     elif not node.ready:
-        missing = "it is starting"
+        missing = node.search or "it is starting"
     elif node.controller is not None:
         missing = _missing_vote(node.controller, 0 if session is None else session.settled_index)
     return missing
@@ -94,7 +95,7 @@ def readiness(node: NodeComponents, *, in_sync: bool = False) -> Page:
 def why_not_in_sync(node: NodeComponents) -> str:
     """Why the cluster cannot rely on this ready node if another one stops; "" if it can."""
     if node.is_out_of_touch:
-        return _OUT_OF_TOUCH
+        return node.search or _OUT_OF_TOUCH
     if node.controller is not None and not node.knows_raft_leader:
         return "its controller is not in contact with the active one"
     behind = _out_of_sync(node)
@@ -237,6 +238,22 @@ def _group_entries(lag: GroupLag, now: float) -> Iterator[Entry]:
             "members": len(group.members),
             "topics": topics.get(group.group_id, {}),
         }
+
+
+def brokers_view(node: NodeComponents) -> Page:
+    """The registered brokers with their HTTP listeners, as far as this node knows them."""
+    source = node.session or node.controller
+    brokers = [
+        {
+            "id": b.node_id,
+            "fenced": b.fenced,
+            "http": write_address(b.host, b.advertised_http_port)
+            if b.advertised_http_port > 0
+            else None,
+        }
+        for _, b in (sorted(source.image.brokers.items()) if source else ())
+    ]
+    return json_page(_head(node) | {"brokers": brokers})
 
 
 def quorum_view(node: NodeComponents) -> Page:

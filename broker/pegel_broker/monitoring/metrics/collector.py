@@ -25,6 +25,7 @@ from pegel_broker.monitoring.metrics import declared as d
 from pegel_broker.monitoring.metrics import partitions
 from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.monitoring.metrics.process_stats import ProcessStats
+from pegel_broker.monitoring.metrics.reassignments import ReassignmentReadings
 from pegel_broker.monitoring.metrics.top_clients import TopClients
 from pegel_broker.network.listener import ClientListener
 from pegel_controller.metadata import MetadataImage
@@ -73,6 +74,8 @@ class NodeCollector:
         self._pause = pause
         self._partitions = partitions.PartitionReadings(pause)
         self._top_clients = TopClients(pause)
+        # The broker and the controller of a node each have their own image.
+        self._led_moves, self._all_moves = ReassignmentReadings(pause), ReassignmentReadings(pause)
         self._image: MetadataImage | None = None
         self._image_facts = (0, 0, 0.0)
         self._build = (current_version(), ".".join(map(str, sys.version_info[:3])))
@@ -96,6 +99,8 @@ class NodeCollector:
             yield from self._top_clients.readings(clients, node.process_stats.uptime_seconds())
         if node.replicas is not None:
             yield from self._partitions.readings(node.replicas)
+            if node.session is not None:
+                yield from self._led_moves.of_leaders(node.replicas, node.session.image)
         yield from self._disks(node)
         if node.coordinators is not None:  # this thread may run while the broker is assembled
             yield from _groups(node)
@@ -104,6 +109,7 @@ class NodeCollector:
         if node.controller is not None:
             yield from _raft(node.controller)
             yield from self._controller(node.controller)
+            yield from self._all_moves.of_controller(node.controller, node.clock.monotonic())
         yield one(d.metadata_applied, _metadata_index(node))
 
     # -- disks

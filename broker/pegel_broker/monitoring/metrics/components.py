@@ -19,7 +19,11 @@ from pegel_broker.monitoring.metrics.process_stats import ProcessStats
 from pegel_broker.network.listener import ClientListener
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_controller.node.node import ControllerNode
+from pegel_controller.node.obstacles import no_active_controller
 from pegel_controller.rpc.channel import ControllerChannel
+
+# Seconds. An election, or the first round through the controllers, takes less.
+_SEARCH_IS_LONG = 2.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,3 +82,16 @@ class NodeComponents:
         return self.broker_obstacle or obstacle(
             self.controller, self.channel, is_answered=is_answered
         )
+
+    @property
+    def search(self) -> str:
+        """Where the node looks for an active controller in vain; empty if it has found one.
+
+        Unlike an obstacle, this does not make a running node unready.
+        """
+        if self.channel is not None:
+            is_long = self.channel.searching_for() > _SEARCH_IS_LONG
+            return no_active_controller(self.channel.attempts()) if is_long else ""
+        if self.controller is None or not self.controller.raft.running or self.knows_raft_leader:
+            return ""
+        return no_active_controller(self.controller.links.attempts())

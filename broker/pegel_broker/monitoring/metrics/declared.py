@@ -19,6 +19,8 @@ from pegel_controller.rpc.node_messages import DAMAGED_NAMED_MAX
 MAX_PARTITION_SERIES_REPLICAS = 2_000
 # The same for topics.
 MAX_TOPIC_SERIES = 1_000
+# Partitions under reassignment that have series of their own: the first ones by name.
+MAX_REASSIGNMENT_SERIES = 100
 # Clients in each ranking.
 TOP_CLIENTS = 10
 
@@ -61,6 +63,7 @@ LABELS = {
     "state": ("the states that the meaning lists", len(GROUP_STATES)),
     "follower": ("controllers", 32),
     "finding": (f"damaged replicas, at most {DAMAGED_NAMED_MAX}", DAMAGED_NAMED_MAX),
+    "absent_broker": ("brokers that are down and still have replicas", 32),
     "slow_broker": ("brokers that are slow", 32),
     "node_id": ("one value", 1), "roles": ("one value", 1), "rack": ("one value", 1),
     "version": ("one value", 1), "python": ("one value", 1),
@@ -215,6 +218,11 @@ replication_counters = BROKER.counters(ReplicationStats)
 lag_max = BROKER.gauge(
     "replica_fetch_lag_max_records", "Lag of the slowest follower of all partitions led here."
 )
+reassignment_left = BROKER.gauge(
+    "reassignment_remaining_bytes",
+    "Bytes that new replicas still lack, in all reassignments of partitions led here. Within a "
+    "segment, this is an estimate from the offsets.",
+)
 
 open_transactions = BROKER.gauge(
     "open_transactions", "Open transactions in partitions led here, counted in each partition."
@@ -250,6 +258,13 @@ partition_is_leader = BROKER.gauge("partition_is_leader", "1 on the leader.", *_
 replica_lag = BROKER.gauge(
     "replica_fetch_lag_records",
     "Records that the slowest follower lacks; only on the leader.",
+    *_PARTITION,
+)
+
+partition_reassignment_left = BROKER.gauge(
+    "partition_reassignment_remaining_bytes",
+    "Bytes that the new replicas of a reassignment still lack; only on the leader, for at most "
+    f"{MAX_REASSIGNMENT_SERIES} partitions.",
     *_PARTITION,
 )
 
@@ -412,6 +427,29 @@ controller_elections = BROKER.counter(
     "Leader changes: clean (from the ISR), preferred, eligible (from the ELR), unclean (data may "
     "be lost), offline (no replica could lead).",
     "type",
+)
+controller_to_rebuild = BROKER.gauge(
+    "controller_replicas_to_rebuild",
+    "Replicas on brokers that are down. They are rebuilt elsewhere unless their broker returns.",
+)
+controller_countdown = BROKER.gauge(
+    "controller_rebuild_countdown_seconds",
+    "Time until the replicas of a broker that is down are rebuilt on others; 0 once that is due. "
+    "Only on the active controller, and not if replica.replacement.timeout.ms is -1.",
+    "absent_broker",
+)
+controller_reassignments = BROKER.gauge(
+    "controller_reassignments", "Partitions with a reassignment in progress."
+)
+controller_reassigning = BROKER.gauge(
+    "controller_partition_reassigning",
+    f"1 for each of these partitions, up to {MAX_REASSIGNMENT_SERIES}; only on the active "
+    "controller.",
+    *_PARTITION,
+)
+controller_reassigned = BROKER.counter(
+    "controller_reassignments_finished_total",
+    "Reassignments that finished while this controller was active; cancelled ones do not count.",
 )
 controller_failover = BROKER.histogram(
     "controller_failover_duration_seconds",

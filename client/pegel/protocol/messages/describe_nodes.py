@@ -52,8 +52,16 @@ class DescribedNode(Struct):
     damaged: list[DescribedDamage] = array(DescribedDamage, "0+", tag=11)
 
 
+class DescribedCountdown(Struct):
+    node_id: int = int32("0+")
+    # Until the replicas of this absent broker are rebuilt: 0 if that is due, -1 for never.
+    left_ms: int = int64("0+")
+
+
 class DescribeNodesResponse(Message):
     throttle_time_ms: int = int32("0+")
     error_code: int = int16("0+")
     error_message: str | None = string("0+", None, nullable="0+")
     nodes: list[DescribedNode] = array(DescribedNode, "0+")
+    # Missing from releases before 0.6.0.
+    countdowns: list[DescribedCountdown] = array(DescribedCountdown, "0+", tag=0)

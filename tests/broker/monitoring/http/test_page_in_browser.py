@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from pathlib import Path
 from typing import TYPE_CHECKING
+from unittest.mock import Mock
 
 import pytest
 
@@ -99,9 +100,32 @@ async def test_four_causes_and_their_next_steps_fit_on_the_first_screen_of_a_pho
         async with open_page("about:blank", width=width, height=height, locale="en") as page:
             await page.route("**/api/updates*", told)
             await page.goto(f"http://{host}:{port}/")
-            last = page.locator(".problems code").nth(3)
+            last = page.locator(".problems .remedy").nth(2)  # the fourth problem is an effect
             await last.wait_for()
             box = await last.bounding_box()
             assert box is not None
             assert box["y"] + box["height"] <= height, json.dumps(verdict)
             assert await page.evaluate("document.documentElement.scrollWidth") <= width
+
+
+async def test_a_dead_broker_is_one_warning_with_unbroken_commands_and_unchanged_names() -> None:
+    start = "pegel server --config pegel-data/node-3/server.properties"
+    here = Mock(way_back=lambda _node: start)
+    facts = ClusterFacts(cluster(3), [topic(1, (1, 2), name="orders")], here=here)
+    verdict = verdict_document(judge(facts))
+
+    async def told(route: Route) -> None:
+        await route.fulfill(json={"last": 1, "updates": [{"verdict": verdict}]})
+
+    async with running_node(pages=True) as node:
+        host, port = node.node.addresses.http
+        async with open_page("about:blank", width=390, height=664, locale="en") as page:
+            await page.route("**/api/updates*", told)
+            await page.goto(f"http://{host}:{port}/")
+            await page.locator(".problems").get_by_text("no spare broker").wait_for()
+            assert await page.locator(".problems > li").count() == 1
+            assert "\norders-0 " in await page.locator(".problems").inner_text()
+            command = page.locator(".problems code")
+            assert await command.all_inner_texts() == [start]
+            assert await command.evaluate("one => one.clientHeight < 25")
+            assert await page.evaluate("document.documentElement.scrollWidth") <= 390

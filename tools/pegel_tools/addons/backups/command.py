@@ -26,8 +26,8 @@ from pegel_tools.cli.options import (
     run,
 )
 from pegel_tools.cli.output import echo, print_json, print_table, show_progress
-from pegel_tools.cli.rates import size_text
 from pegel_tools.cli.value_types import PAST_TIME, RATE, Directory
+from pegel_tools.sizes import size_text
 
 if TYPE_CHECKING:
     from pegel_tools.addons.backups.create import Created

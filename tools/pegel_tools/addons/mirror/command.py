@@ -17,9 +17,9 @@ from pegel_tools.addons.mirror.arguments import chosen_plan, connector, route_op
 from pegel_tools.cli import options as cli
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.output import echo, print_json, show_progress
-from pegel_tools.cli.rates import size_text
 from pegel_tools.cli.signals import ending_signals
 from pegel_tools.cli.value_types import LISTENING, RATE, SECONDS, WAIT
+from pegel_tools.sizes import size_text
 
 if TYPE_CHECKING:
     from pegel_tools.addons.mirror.inspection import Inspection

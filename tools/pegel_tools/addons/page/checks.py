@@ -110,6 +110,9 @@ class Checks:
         others = [_OUTDATED] if undecided is None and self._is_outdated() else []
         verdict = yield from judge_in_steps(replace(self._collector.facts, others=others))
         told = verdict_document(verdict)
+        # Brokers call one of themselves the controller if the active one is no broker.
+        quorum = self._collector.facts.quorum
+        told["active_controller"] = None if quorum is None else quorum.leader_id
         # Without topics, no settings are read.
         awaited = [
             r for r in self._untaken if self._look.topics or r.subject is not Subject.SETTINGS

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import TypedDict
 
 from pegel.admin.events import PARTITION_CHANGED, ClusterEvent
-from pegel_tools.health.explain import CAUSES, describe_event, without_value
+from pegel_tools.health.explain import CAUSES, MOVES, describe_event, without_value
 
 # Partitions that change for the same reason within this many milliseconds are combined.
 _TOGETHER_MS = 1_000
@@ -23,7 +23,8 @@ class EventSummary(TypedDict):
 
     ``partitions`` lists the first of ``count``; ``topic`` is set if there is only one. ``heard_ms``
     is when it was reported, which may be long after ``at_ms``: without a majority, controllers
-    cannot commit what they have decided.
+    cannot commit what they have decided. ``replicas`` are those after a step of a reassignment, if
+    all partitions have the same.
     """
 
     sequence: int
@@ -42,6 +43,7 @@ class EventSummary(TypedDict):
     epoch: int
     left: list[int]
     joined: list[int]
+    replicas: list[int]
     count: int
     partitions: list[str]
 
@@ -60,6 +62,8 @@ def tell(events: Iterable[ClusterEvent], heard_ms: int = -1) -> list[EventSummar
         group = open_groups.get(key) if e.kind == PARTITION_CHANGED else None
         if group is not None and e.at_ms - group["at_ms"] <= _TOGETHER_MS:
             group["count"] += 1
+            if group["replicas"] != list(e.replicas):
+                group["replicas"] = []
             group["sequence"] = e.sequence
             if len(group["partitions"]) < _NAMED_MAX:
                 group["partitions"].append(f"{e.topic}-{e.partition}")
@@ -81,6 +85,7 @@ def tell(events: Iterable[ClusterEvent], heard_ms: int = -1) -> list[EventSummar
             epoch=e.leader_epoch,
             left=list(left),
             joined=list(joined),
+            replicas=list(e.replicas) if e.reason in MOVES else [],
             count=1,
             partitions=[],
         )

@@ -16,7 +16,7 @@ export function Cluster({ access }) {
     ${verdict && connection !== "lost" && html`
       <section class=${`card health ${LOOK[verdict.health]}`}>
         <h2>${t(`health.${verdict.health}`)}</h2>
-        <${Problems} problems=${verdict.problems} />
+        <${Problems} incidents=${verdict.incidents} />
       </section>`}
     <${Problem} text=${problem} />
     ${found && html`<${Quorum} quorum=${found.quorum} /><${Moves} moves=${found.moves} /><${Disks} disks=${found.disks} />`}

@@ -2,10 +2,10 @@
 import { html, useEffect, useRef, useState } from "./view.js";
 import { rateOf } from "./live.js";
 import { ask } from "./ask.js";
-import { Unchecked } from "./parts.js";
+import { Advice, Unchecked } from "./parts.js";
 import { replicaState } from "./replicas.js";
 import { height, staff } from "./scale.js";
-import { clockTime, compact, number, t } from "./words.js";
+import { clockTime, compact, number, sentence, t } from "./words.js";
 
 const percent = (share) => `${(share * 100).toFixed(2)}%`;
 
@@ -80,9 +80,9 @@ function Why({ p }) {
   if (told.error) return html`<div class="why"><p class="bad">${told.error}</p></div>`;
   return html`
     <div class="why">
-      <p class="reason">${told.why}.</p>
+      <p class="reason">${sentence(told.why)}.</p>
       <h4>${t("why.next")}</h4>
-      <ul>${told.outlook.map((line) => html`<li>${line}</li>`)}</ul>
+      <ul>${[...told.outlook, ...told.rebuilds.flatMap((one) => one.lines)].map((line) => html`<li><${Advice} text=${sentence(line)} /></li>`)}</ul>
       <${Unchecked} gaps=${told.unchecked} />
       ${told.timeline.length > 0 && html`
         <h4>${t("why.timeline")}</h4>

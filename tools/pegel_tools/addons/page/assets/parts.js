@@ -37,6 +37,14 @@ export function Name({ text }) {
   return html`<h1 class=${text.length > 50 ? "long" : ""}>${text}</h1>`;
 }
 
+// A command ends with its advice, or where the sentence around it goes on.
+const COMMAND = /`([^`]+)`|((?:\bpegel |kill -CONT |journalctl )(?:'[^']*'|(?! and, |, | \(|[`()（），；]).)+)/;
+
+/** Words with commands in them, which stay on one line so that they can be read and copied. */
+export function Advice({ text }) {
+  return text.split(COMMAND).map((part, at) => (at % 3 && part ? html`<code class="command">${part}</code>` : part));
+}
+
 export function Problem({ text }) {
   return text ? html`<p class="problem" role="alert">${text}</p>` : null;
 }

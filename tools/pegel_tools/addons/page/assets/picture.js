@@ -19,9 +19,9 @@ function Broker({ b, isController, leads, undecided }) {
   return html`
     <div class=${`broker ${state}`}>
       <h2>${t("broker", b)}</h2>
-      <p><span class=${`state ${state}`}>${t(`broker.${state}`)}</span> ${state === "live" && !undecided && html`<span>${t("broker.leads", { n: leads })}</span>`}
-      ${isController && state === "live" && html` <span class="badge" title=${t("broker.controller.title")}>${t("broker.controller")}</span>`}</p>
+      <p><span class=${`state ${state}`}>${t(`broker.${state}`)}</span> ${state === "live" && !undecided && html`<span>${t("broker.leads", { n: leads })}</span>`}</p>
       <p class="address">${b.host}:${b.port}${b.rack && ` · ${b.rack}`}</p>
+      ${isController && state === "live" && html`<p><span class="badge" title=${t("broker.controller.title")}>${t("broker.controller")}</span></p>`}
     </div>`;
 }
 
@@ -69,6 +69,7 @@ export function Picture({ asked }) {
   const fresh = new Set(news.filter((n) => n.leader !== n.old_leader && now - n.at_ms < FRESH_MS).flatMap((n) => n.partitions));
   const choose = (name) => { setText(name); setMore(0); };
   const leads = (id) => wanted.filter((p) => p.leader === id).length;
+  const controller = cluster.verdict?.active_controller ?? cluster.controller;
   const aligned = brokers.length <= COLUMNS_MAX;
   return html`
     <div class="picture">
@@ -83,7 +84,7 @@ export function Picture({ asked }) {
           <label><input type="checkbox" checked=${internal} onChange=${(event) => setInternal(event.target.checked)} /> ${t("internal")}</label>
         </form>
         <div class=${`brokers ${aligned ? "aligned" : ""}`} style=${{ "--columns": Math.min(brokers.length, 8) }}>
-          ${brokers.map((b) => html`<${Broker} key=${b.id} b=${b} undecided=${cluster.undecided} isController=${!cluster.undecided && b.id === cluster.controller} leads=${leads(b.id)} />`)}
+          ${brokers.map((b) => html`<${Broker} key=${b.id} b=${b} undecided=${cluster.undecided} isController=${!cluster.undecided && b.id === controller} leads=${leads(b.id)} />`)}
         </div>
         ${isLarge && html`<${ReplicaMap} found=${[...found].sort(ORDERS.name)} brokers=${brokers} chosen=${text} onChoose=${choose} />`}
         <div class="gauges">

@@ -1,6 +1,7 @@
 // Who can write what right now, and what is wrong: the worst first, with its cause and what to do.
 import { html } from "./view.js";
-import { clockTime, has, t } from "./words.js";
+import { Advice } from "./parts.js";
+import { clockTime, has, sentence, t } from "./words.js";
 
 const LINES_AT_ONCE = 5;
 const LOOK = { healthy: "good", unknown: "warn", degraded: "warn", unavailable: "bad" };
@@ -11,12 +12,34 @@ const said = (prefix, one) => (has(`${prefix}.${one.kind}`) ? t(`${prefix}.${one
 // A command is the same in every language.
 const advice = (p) => (/^pegel /.test(p.command) || !has(`next.${p.kind}`) ? p.command : t(`next.${p.kind}`, p.about));
 
-export function Problems({ problems }) {
+// The steps that have a command, by what it is for.
+const purpose = (step) => t(step.kind === "rebuilt" ? "remedy.remove" : "remedy.rebuild");
+
+function Remedy({ label, text }) {
+  return html`<p class="remedy">${label && `${label} `}<${Advice} text=${text} /></p>`;
+}
+
+/** The causes, then their effects, then the remedies: see ``causes.py``. */
+function Incident({ incident: { health, causes, effects } }) {
+  const isUnchecked = causes[0].kind === "unchecked";
   // Of a problem in a healthy cluster, such as a group that stands still, the sign is no good news.
-  const weight = (p) => (p.kind === "unchecked" ? "unknown" : p.health === "healthy" ? "degraded" : p.health);
-  return html`<ul class="problems">${problems.map((p) => html`
-    <li><span class=${`sign ${LOOK[weight(p)]}`} aria-hidden="true">${SIGNS[weight(p)]}</span>
-      <div><p>${said("problem", p)}</p>${p.kind !== "unchecked" && html`<code>${advice(p)}</code>`}</div></li>`)}</ul>`;
+  const weight = isUnchecked ? "unknown" : health === "healthy" ? "degraded" : health;
+  const lines = (found) => found.length > 0 && html`<ul class="effects">${found.map((p) => html`
+    <li class=${p.health === "unavailable" ? "bad" : ""}>${sentence(said("problem", p))}</li>`)}</ul>`;
+  return html`
+    <li><span class=${`sign ${LOOK[weight]}`} aria-hidden="true">${SIGNS[weight]}</span>
+      <div>
+        ${causes.map((cause) => html`<p class=${effects.length || cause.outlook.length ? "cause" : ""}>${sentence(said("problem", cause))}</p>${lines(cause.outlook)}`)}
+        ${causes.length > 1 && html`<p class="cause">${t("verdict.effects")}</p>`}
+        ${lines(effects)}
+        ${!isUnchecked && causes.map((cause) => html`
+          <${Remedy} label=${(effects.length > 0 || cause.outlook.length > 0) && t(causes.length > 1 ? "remedy.for" : "remedy", cause.about)} text=${advice(cause)} />
+          ${cause.outlook.filter((step) => step.command).map((step) => html`<${Remedy} label=${purpose(step)} text=${step.command} />`)}`)}
+      </div></li>`;
+}
+
+export function Problems({ incidents }) {
+  return html`<ul class="problems">${incidents.map((incident) => html`<${Incident} incident=${incident} />`)}</ul>`;
 }
 
 export function Verdict({ cluster }) {
@@ -24,10 +47,10 @@ export function Verdict({ cluster }) {
   if (connection === "lost") return html`<p class="headline quiet">${t("verdict.unknown", { time: clockTime(cluster.lostAt) })}</p>`;
   if (cluster.trouble) return html`<p class="headline quiet">${t("verdict.unread")}</p>`;
   if (!verdict) return html`<p class="headline quiet">${t("connection.connecting")}</p>`;
-  const shown = verdict.problems.slice(0, LINES_AT_ONCE);
-  const more = verdict.problems.length - shown.length;
+  const shown = verdict.incidents.slice(0, LINES_AT_ONCE);
+  const more = verdict.incidents.length - shown.length;
   return html`
-    <p class=${`headline ${LOOK[verdict.headline.health]}`}>${said("headline", verdict.headline)}</p>
-    <${Problems} problems=${shown} />
+    <p class=${`headline ${LOOK[verdict.headline.health]}`}>${sentence(said("headline", verdict.headline))}</p>
+    <${Problems} incidents=${shown} />
     ${more > 0 && html`<a href="#/cluster">${t("verdict.more", { n: more })}</a>`}`;
 }

@@ -39,6 +39,9 @@ export function has(key) {
   return key in languages[language];
 }
 
+/** Capitalize a text, unless it begins with a name such as orders-0, whose letter case matters. */
+export const sentence = (text) => text.replace(/^[a-z](?=[a-z]*[,:]?( |$))/, (first) => first.toUpperCase());
+
 const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 
