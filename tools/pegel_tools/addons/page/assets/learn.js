@@ -3,9 +3,12 @@ import { html, useEffect, useRef, useState } from "./view.js";
 import { ask, order } from "./ask.js";
 import { Chart } from "./chart.js";
 import { Gauge } from "./gauges.js";
-import { useCluster } from "./live.js";
+import { cluster as known, useCluster } from "./live.js";
 import { Problem } from "./parts.js";
 import { number, t } from "./words.js";
+
+// A node that is not among the brokers is a dedicated controller.
+const nameOf = (id) => t(!known.brokers.length || known.brokers.some((b) => b.id === id) ? "broker" : "controller", { id });
 
 const EVERY_MS = 500;
 const KEPT_MS = 120_000;
@@ -95,7 +98,7 @@ function Node({ id, state, leads, canCut, busy, give }) {
   const acts = { running: ["kill", "pause", ...(canCut ? ["cut"] : [])], paused: ["resume", "kill"], cut: ["join", "kill"], dead: ["start"] }[state];
   return html`
     <div class=${`node ${state}`}>
-      <h2>${t("broker", { id })} ${leads && html`<span class="flag">⚑ ${t("replica.leader")}</span>`}</h2>
+      <h2>${nameOf(id)} ${leads && html`<span class="flag">⚑ ${t("replica.leader")}</span>`}</h2>
       <p class="state">${t(`node.${state}`)}</p>
       <p class="acts">${acts.map((act) => html`<button class="button small" disabled=${busy} title=${t(`act.${act}.about`)} onClick=${() => give("order", { act, node: id })}>${t(`act.${act}`)}</button>`)}</p>
     </div>`;
@@ -135,7 +138,7 @@ function Story({ shop, p, count, busy, give, undecided, now }) {
   return html`
     <section class="card story" aria-live="polite">
       ${story && html`
-        <h2>${t(`story.${story.act}`, { node: story.node })}</h2>
+        <h2>${t(`story.${story.act}`, { name: nameOf(story.node) })}</h2>
         <ol>${story.steps.map((s) => html`<li class=${s.what}><b>${s.ms ? `+${number(s.ms)} ms` : "0"}</b><span>${t(`story.${s.what}`, s)}</span></li>`)}</ol>
         ${why && html`<p class="quiet">${t(why)}</p>`}`}
       ${p && html`<p><button class="button" disabled=${busy} onClick=${() => give("count", {})}>${t("count")}</button>
