@@ -784,7 +784,7 @@ class PartitionLog:
 
         The log uses the new segment at once; the future completes when the files are replaced.
         """
-        return replace_segments(self.state, self._tail, self._directory, old, compacted, aborted)
+        return replace_segments(self.state, self._tail, self.checkpoints, old, compacted, aborted)
 
     def delete(self, *, keeps_files: bool = False, name: str = "") -> asyncio.Future[None]:
         """Delete the replica.

@@ -159,9 +159,9 @@ async def test_compaction_replaces_a_segment_that_is_open(habit):
     held.close()
     compacted = await read_all(log)
     assert (len(compacted) < before, log.offline) == (True, None)
+    await until(lambda: not names(harness.disk, ".log.deleted"))
     await manager.close()
     assert await read_all((await harness.manager()).get("t", 0)) == compacted
-    assert not names(harness.disk, ".log.deleted")
 
 
 async def test_a_disk_without_a_size_is_full_only_while_it_rejects_writes():

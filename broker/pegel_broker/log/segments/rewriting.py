@@ -25,6 +25,7 @@ from pegel_broker.log.checkpoint_files import (
 )
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.segments.batch_cursor import BatchCursor
+from pegel_broker.log.segments.held_files import HeldFiles
 from pegel_broker.log.segments.index import SegmentIndex
 from pegel_broker.log.segments.index_lookup import (
     indexed_position,
@@ -36,9 +37,7 @@ from pegel_broker.log.segments.segment import (
     Segment,
     open_segment,
     remove_leftover,
-    remove_segment_files,
-    remove_snapshots,
-    replace_file,
+    snapshot_path,
     write_tail,
 )
 
@@ -156,6 +155,7 @@ class SegmentWriter:
         self._index = SegmentIndex()
         self._synced = 0
         self._held: list[File] = []
+        self.old_files = HeldFiles(disk)
         self._file: File | None = None
         # The files are renamed in this order. So once the ``.log`` file is in place, its indexes
         # are in place too.
@@ -245,10 +245,12 @@ class SegmentWriter:
                 self._rename(path(suffix + CLEANED_SUFFIX), path(suffix + SWAP_SUFFIX))
             disk.sync_directory(folder)
             for replaced in reversed(self._replaced[1:]):
-                remove_segment_files(disk, replaced)
+                for suffix in (LOG_SUFFIX, *INDEX_SUFFIXES):
+                    self.old_files.remove(replaced.path(suffix))
             for suffix in self._suffixes:
                 self._rename(path(suffix + SWAP_SUFFIX), path(suffix))
-            remove_snapshots(disk, folder, stale_snapshots)
+            for offset in stale_snapshots:
+                self.old_files.remove(snapshot_path(folder, offset))
             disk.sync_directory(folder)
         except FileNotFoundError:
             if not is_deleted():
@@ -256,4 +258,4 @@ class SegmentWriter:
 
     def _rename(self, source: str, target: str) -> None:
         if self._disk.exists(source):
-            replace_file(self._disk, source, target)
+            self.old_files.replace(source, target)

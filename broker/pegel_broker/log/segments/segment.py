@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import copy
-import errno
 import logging
 from collections.abc import Iterable, Iterator
 
@@ -39,7 +38,6 @@ INDEX_SUFFIXES = (
     TIME_INDEX_SUFFIX,
 )
 _NOT_CUT = 2**63 - 1
-_HELD = (errno.EACCES, errno.EPERM, errno.EBUSY, errno.ETXTBSY)
 
 
 class Segment:
@@ -148,24 +146,6 @@ def remove_leftover(disk: Disk, path: str) -> None:
         remove_if_there(disk, path)
     except OSError as error:
         _log.warning("a file that is no longer needed stays for now: %s", error)
-
-
-def replace_file(disk: Disk, source: str, target: str) -> None:
-    """Rename ``source`` over ``target``. The next start must be able to finish this.
-
-    SMB does not replace a file that is open, but can rename it.
-    """
-    try:
-        disk.rename(source, target)
-    except OSError as error:
-        if error.errno not in _HELD or not disk.exists(target):
-            raise
-        aside = f"{target}.deleted"
-        while disk.exists(aside):  # An earlier version of the file may still be open.
-            aside += ".deleted"
-        disk.rename(target, aside)
-        disk.rename(source, target)
-        remove_leftover(disk, aside)
 
 
 def sync_path(disk: Disk, path: str) -> None:

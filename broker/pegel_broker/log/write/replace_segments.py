@@ -8,18 +8,18 @@ from functools import partial
 
 from pegel.runtime.disk import DiskResult
 from pegel.runtime.disk_retry import is_temporary
-from pegel_broker.log.directory.log_directory import LogDirectory
+from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.producers.aborted_transactions import replaced_between
 from pegel_broker.log.segments.recent_batches import RecentBatches
 from pegel_broker.log.segments.rewriting import SegmentWriter
-from pegel_broker.log.segments.segment import Segment
+from pegel_broker.log.segments.segment import Segment, remove_if_there
 from pegel_broker.log.state import LogState
 
 
 def replace_segments(
     state: LogState,
     tail: RecentBatches,
-    directory: LogDirectory,
+    checkpoints: DirectoryCheckpoints,
     old: Sequence[Segment],
     compacted: SegmentWriter,
     aborted: bytes | None,
@@ -30,7 +30,7 @@ def replace_segments(
     and later reads see the new files. The aborted transactions (``aborted``) must be the ones that
     were passed to ``SegmentWriter.finish``.
     """
-    segments = state.segments
+    segments, directory = state.segments, checkpoints.directory
     next_base = segments.all[segments.all.index(old[-1]) + 1].base_offset
     state.gaps = True  # They stay even if the topic's cleanup policy changes.
     stale = segments.replace(old, compacted.segment)
@@ -51,6 +51,8 @@ def replace_segments(
     def swapped(outcome: DiskResult[None]) -> None:
         if outcome.error is not None and not is_temporary(outcome.error):
             directory.fail(f"{type(outcome.error).__name__}: {outcome.error}")
+        for path in compacted.old_files.renamed:
+            checkpoints.leftovers.remove(path, partial(remove_if_there, directory.disk, path))
         outcome.settle(done)
 
     directory.reads.insist(swap, swapped)
