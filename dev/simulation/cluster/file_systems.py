@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 from contextlib import suppress
 from itertools import count
 from random import Random
@@ -16,6 +17,8 @@ from pegel.errors import PegelError
 TOPIC = "short-lived"
 # From the first of these seeds on, one in three has disks with habits; from the second on, all.
 HABITS_FROM, ALWAYS_HABITS_FROM = 2_000_000, 5 * 10**9
+# Only habits cause these errors, and none of them may stop a node.
+_HARMLESS = [f"[Errno {code}]" for code in (errno.ENOTEMPTY, errno.EXDEV, errno.EACCES)]
 
 
 def draw_habits(seed: int) -> frozenset[Habit]:
@@ -36,6 +39,10 @@ async def hold_files(cluster: Cluster, r: Random) -> None:
         await asyncio.sleep(0.5 * r.random())
         for file in files:
             file.close()
+    for machine in cluster.nodes.values():
+        for error in machine.errors:
+            if any(harmless in error for harmless in _HARMLESS):
+                cluster.fail(f"a habit of its file system has stopped {machine.name}: {error}")
 
 
 async def recreate_topic(cluster: Cluster, client: pegel.AsyncClient, r: Random) -> None:

@@ -114,6 +114,7 @@ class NodeMachine(Machine):
         self.config = config
         self.node: Node | None = None
         self.stopping = False
+        self.errors: list[str] = []  # with which its processes have ended
         self.asked_to_stop_at = float("-inf")
         # Number of faults that keep it down, and of those that keep it paused; they may overlap.
         self.down = 0
@@ -171,6 +172,8 @@ class NodeMachine(Machine):
         except Exception as unexpected:  # users would get a traceback instead of a one-line message
             error = repr(unexpected)
             loop.call_exception_handler({"message": "the node ends", "exception": unexpected})
+        if error is not None:
+            self.errors.append(error)
         self._on_event(f"{loop.name} ends: {error or 'stopped'}")
         self.node = None
         self.end_process()
