@@ -89,6 +89,8 @@ class NodeComponents:
 
         Unlike an obstacle, this does not make a running node unready.
         """
+        if self.stopping:
+            return ""
         if self.channel is not None:
             is_long = self.channel.searching_for() > _SEARCH_IS_LONG
             return no_active_controller(self.channel.attempts()) if is_long else ""
