@@ -20,7 +20,7 @@ _log = logging.getLogger("pegel.broker")
 TURN_BYTES = 1 << 20
 # The most stored batches that are checked in one turn, which takes well under a millisecond. A
 # write with acks=all needs several turns, and waits for each of them.
-TURN_BATCHES = 8_000 if HAS_KERNEL else 400
+TURN_BATCHES = 2_000 if HAS_KERNEL else 400
 # If other work makes turns long, more batches are checked in each, to reach this rate. No broker
 # appends that many, so a reader can always catch up.
 BATCHES_PER_SECOND_MIN = 100_000
