@@ -7,6 +7,7 @@ import copy
 import logging
 from collections.abc import Iterable, Iterator
 
+from pegel.protocol.mypyc_support import mypyc_attr
 from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
     LOG_SUFFIX,
@@ -40,6 +41,7 @@ INDEX_SUFFIXES = (
 _NOT_CUT = 2**63 - 1
 
 
+@mypyc_attr(serializable=True)  # for ``copy``
 class Segment:
     """The state of one segment. Only the event loop uses it, apart from the two file handles.
 
