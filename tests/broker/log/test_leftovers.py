@@ -164,6 +164,18 @@ async def test_compaction_replaces_a_segment_that_is_open(habit):
     assert await read_all((await harness.manager()).get("t", 0)) == compacted
 
 
+async def test_compaction_does_not_append_to_the_file_of_an_earlier_attempt():
+    results = []
+    for has_leftover in (False, True):
+        harness, manager, log = await filled(cleanup_policy="compact")
+        if has_leftover:
+            harness.disk.write_file(log.segments[0].path(".log.cleaned"), await read_all(log))
+            refuse(harness.disk, "remove", ".log.cleaned")
+        await Cleaner(harness.world, manager).clean(log)
+        results.append(await read_all(log))
+    assert results[0] == results[1]
+
+
 async def test_a_disk_without_a_size_is_full_only_while_it_rejects_writes():
     harness, manager, log = await filled(Habit.SIZELESS)
     assert not manager.is_full

@@ -168,6 +168,8 @@ class SegmentWriter:
     def open(self) -> None:
         self.discard()
         self._file = self._disk.open(self.segment.path(LOG_SUFFIX + CLEANED_SUFFIX), create=True)
+        if self._file.size():  # The file system has refused to remove an earlier attempt's file.
+            self._file.truncate(0)
 
     def add(self, pieces: Sequence[Buffer]) -> None:
         """Append whole batches."""
