@@ -148,6 +148,22 @@ async def test_the_marker_of_an_earlier_topic_costs_no_live_segment(records):
     await source.write(records)
     await source.manager.close()
     before = segments(source.copy(disk))
-    manager = await Harness(disk=disk).manager()
-    assert "delete nothing" in manager.get("t", 0).offline
+    for stops_cleanly in (True, False, True):
+        harness = Harness(disk=disk)
+        manager = await harness.manager()
+        assert "delete nothing" in manager.get("t", 0).offline
+        await manager.close() if stops_cleanly else harness.kill()
     assert segments(disk) == before
+
+
+async def test_a_refused_copy_is_an_ordinary_log_once_it_has_loaded():
+    source = await Source().start()
+    await source.manager.close()
+    disk, last = source.copy(MemoryDisk()), source.log.segments[-1].path()
+    whole, reasons = disk.read_file(last), []
+    for data in (whole[:-1], whole, whole[:-1]):
+        disk.write_file(last, data)
+        manager = await Harness(disk=disk).manager()
+        reasons.append(manager.get("t", 0).offline)
+        await manager.close()
+    assert [reason and "is a copy" in reason for reason in reasons] == [True, None, False]

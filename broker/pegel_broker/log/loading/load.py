@@ -69,8 +69,10 @@ class LoadOptions(NamedTuple):
 
     If ``clean`` is true, the last run ended with a clean shutdown, so everything is synced. If
     ``gaps`` is true, offsets may be missing because of compaction. If ``is_copy`` is true, the
-    directory was copied since the last run. The attributes that are offsets come from the
-    checkpoint files. Such an attribute is 0 if its checkpoint file does not list the log.
+    folder was copied since the log was last loaded. If ``may_end_early`` is true, the broker was
+    running during the copy, so the checkpoints may be newer than the log. The attributes that are
+    offsets come from the checkpoint files. Such an attribute is 0 if its checkpoint file does not
+    list the log.
     """
 
     clean: bool
@@ -83,16 +85,12 @@ class LoadOptions(NamedTuple):
     index_interval_bytes: int = 4096
     now_ms: int = 0
     is_copy: bool = False
+    may_end_early: bool = False
 
     @property
     def reached(self) -> int:
         """The highest offset that the log is known to have reached."""
         return max(self.recovery_point, self.high_watermark)
-
-    @property
-    def may_end_early(self) -> bool:
-        """Whether the broker was running during the copy, so that the checkpoints may be newer."""
-        return self.is_copy and not self.clean
 
 
 @dataclass(slots=True)
@@ -414,7 +412,8 @@ class _Loader:
             # The log is empty, so a wrong start offset cannot hide any batch.
             return
         start, mark = options.log_start_offset, options.high_watermark
-        torn = options.page_cache_lost or options.is_copy or not (options.recovery_point or mark)
+        may_be_short = options.page_cache_lost or options.may_end_early
+        torn = may_be_short or not (options.recovery_point or mark)
         # The high watermark is 0 if its checkpoint was lost.
         if start > (mark or end) if options.clean else start > end and not torn:
             file = f"{self._folder.rpartition('/')[0]}/{LOG_START_FILE}"

@@ -14,9 +14,11 @@ from typing import NamedTuple
 
 from pegel.runtime.disk import Disk
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
-from pegel_broker.log.segments.segment import read_if_there
+from pegel_broker.log.segments.segment import read_if_there, remove_leftover
 
 FILE = "copy-check"
+# An empty file in the folder of a copied log that could not be loaded.
+_REFUSED_FILE = "refused-copy"
 
 
 class Origin(NamedTuple):
@@ -43,3 +45,21 @@ def write_origin(disk: Disk, path: str, copy_id: str) -> None:
     data = f"{disk.identity(f'{path}/{META_PROPERTIES_FILE}')} {copy_id}\n".encode()
     if read_if_there(disk, f"{path}/{FILE}") != data:
         disk.write_file(f"{path}/{FILE}", data)
+
+
+def is_refused_copy(disk: Disk, folder: str) -> bool:
+    """Whether this log was copied, and no start has loaded it since."""
+    return disk.exists(f"{folder}/{_REFUSED_FILE}")
+
+
+def note_refused_copy(disk: Disk, folder: str, *, is_refused: bool) -> None:
+    """Keep a copied log a copy until it loads.
+
+    Otherwise a restart would serve the files that the first start has refused, or would report
+    ordinary damage, whose cure can remove the current segments.
+    """
+    if is_refused:
+        disk.open(f"{folder}/{_REFUSED_FILE}", create=True).close()
+        disk.sync_directory(folder)
+    else:
+        remove_leftover(disk, f"{folder}/{_REFUSED_FILE}")

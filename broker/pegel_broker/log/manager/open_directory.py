@@ -44,7 +44,12 @@ from pegel_broker.log.loading.load import (
 )
 from pegel_broker.log.loading.stale_segments import find_stale, segment_bases, set_aside
 from pegel_broker.log.log_folders import has_logs
-from pegel_broker.log.manager.copy_check import read_origin, write_origin
+from pegel_broker.log.manager.copy_check import (
+    is_refused_copy,
+    note_refused_copy,
+    read_origin,
+    write_origin,
+)
 from pegel_broker.log.manager.find_folders import find_folders
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments.segment import read_if_there
@@ -199,6 +204,7 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
     options.progress.logs = len(folders.logs)
     for folder, key in folders.logs.items():
         named = offsets_of(key)
+        is_new_copy = is_copy and (opened.is_live_copy or key not in were_offline)
         load_options = LoadOptions(
             clean=opened.clean and key not in were_offline,
             log_start_offset=named.get(LOG_START_FILE, 0),
@@ -209,7 +215,8 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
             gaps=options.gaps,
             index_interval_bytes=options.index_interval,
             now_ms=options.now_ms,
-            is_copy=is_copy and (opened.is_live_copy or key not in were_offline),
+            is_copy=is_new_copy or is_refused_copy(disk, folder),
+            may_end_early=opened.is_live_copy,
         )
         loaded: LoadedLog | DamagedLog
         if stale := find_stale(disk, folder, load_options.reached):
@@ -222,6 +229,8 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
             _report_lost_end(key, loaded, load_options)
         except CorruptLogError as error:
             loaded = _damaged(disk, folder, error, named, load_options)
+        if load_options.is_copy:
+            note_refused_copy(disk, folder, is_refused=isinstance(loaded, DamagedLog))
         opened.logs.append(FoundLog(*key, folder, loaded))
         options.progress.logs_loaded = len(opened.logs)
     with_records = {key for name in _ENDS for key, offset in checkpoints[name].items() if offset}
