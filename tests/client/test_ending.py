@@ -347,6 +347,37 @@ def test_only_an_exception_that_propagates_keeps_closing_from_raising():
     assert seen == [False, False, True, True, True]
 
 
+def test_nested_blocks_do_not_decide_whether_an_exception_propagates():
+    seen = []
+
+    def look():
+        seen.append(current_ending().only_logs)
+
+    def handled():
+        try:
+            raise LookupError
+        except LookupError:
+            for _ in range(2):
+                with suppress(OSError):
+                    look()
+
+    def in_finally():
+        try:
+            raise LookupError
+        finally:
+            look()
+            try:
+                int("x")
+            except ValueError:
+                seen.append("tidied")
+            look()
+
+    handled()
+    with suppress(LookupError):
+        in_finally()
+    assert seen == [False, False, True, "tidied", True]
+
+
 def test_what_counts_as_a_failure():
     causes = {
         Cause.FINISHED: [None, SystemExit(), SystemExit(0), GeneratorExit()],

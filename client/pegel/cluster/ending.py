@@ -10,6 +10,7 @@ import asyncio
 import dis
 import logging
 import sys
+from bisect import bisect_right
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
@@ -60,11 +61,24 @@ def current_ending() -> Ending:
 
 @lru_cache(maxsize=256)
 def _raises_again(code: CodeType, position: int) -> bool:
-    """Whether the handler at ``position`` ends like ``finally``, not like a plain ``except``."""
-    for instruction in dis.get_instructions(code):
-        name = instruction.opname
-        if instruction.offset > position and name in {"POP_EXCEPT", "RAISE_VARARGS", "RERAISE"}:
+    """Whether the handler at ``position`` ends like ``finally``, not like a plain ``except``.
+
+    The search follows jumps, and so passes over the handlers of nested ``try`` and ``with`` blocks.
+    """
+    instructions = list(dis.get_instructions(code))
+    offsets = [instruction.offset for instruction in instructions]
+    pending, seen = [bisect_right(offsets, position) - 1], {len(instructions)}
+    while pending:
+        if (number := pending.pop()) in seen:
+            continue
+        seen.add(number)
+        instruction, name = instructions[number], instructions[number].opname
+        if name in {"POP_EXCEPT", "RAISE_VARARGS", "RERAISE"}:
             return name != "POP_EXCEPT"
+        if instruction.opcode in dis.hasjrel:
+            pending.append(offsets.index(instruction.argval))
+        if not name.startswith(("JUMP_FORWARD", "JUMP_BACKWARD")):
+            pending.append(number + 1)
     return True
 
 
