@@ -136,7 +136,8 @@ class CompileHook(BuildHookInterface[Any]):
             files |= modules
             build_data["infer_tag"] = bool(modules)
         if files and not build_data.get("infer_tag"):
-            platform = sysconfig.get_platform().replace("-", "_").replace(".", "_")
+            # Installers refuse the platform that ``sysconfig`` may name, such as macosx_14_5_arm64.
+            platform = self.build_config.builder.get_best_matching_tag().rpartition("-")[2]
             build_data["tag"] = f"cp311-abi3-{platform}"
         build_data["pure_python"] = not files
         build_data["force_include_editable" if version == "editable" else "force_include"] |= files
