@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, reopen, settle
+from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, reopen, settle
 from dev.support.tiers import quick_first
 from pegel.protocol.record_batch.batch import (
     TRANSACTIONAL,
@@ -18,6 +18,7 @@ from pegel.protocol.record_batch.control import EndMarker, encode_marker
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_broker.log.compaction import decisions
 from pegel_broker.log.compaction.decisions import KeyMap, Rules, compact
+from pegel_broker.log.segments.recovery import scan_batches
 
 SEEDS = quick_first(range(300), quick=12, ci=48)
 
@@ -126,3 +127,13 @@ def test_compacting_runs_keeps_what_compacting_single_batches_keeps(seed, monkey
     in_runs = compacted()
     monkeypatch.setattr(decisions, "_LISTED_MAX", 0)
     assert in_runs == compacted()
+
+
+@pytest.mark.parametrize(("gap", "is_possible"), [(2**31 - 9, True), (2**40, False)])
+def test_recovery_refuses_a_gap_that_no_segment_can_have(gap, is_possible):
+    """No checksum covers a base offset, and an index cannot hold such an offset."""
+    data = b"".join(batch(base_offset=offset) for offset in (0, 1, 2 + gap))
+    end = scan_batches(
+        lambda at, size: data[at : at + size], len(data), 0, 0, lambda _run: None, gaps=True
+    )
+    assert (end.problem is None, end.next_offset) == (is_possible, 3 + gap if is_possible else 2)

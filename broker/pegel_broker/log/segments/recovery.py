@@ -87,7 +87,9 @@ def scan_batches(
             return ScanEnd(position, next_offset, problem, cut_short=True)
         if checksums and not batch.is_whole:
             batch.load(read(position, max(batch.size, SCAN_CHUNK_BYTES)), position)
-        run = batch.scan(size, options, max(end_offset, batch.next_offset))
+        # The run ends before a gap that no segment can have, so that its batch is refused above.
+        limit = min(max(end_offset, batch.next_offset), batch.next_offset + MAX_RELATIVE_OFFSET)
+        run = batch.scan(size, options, limit)
         if run is None:
             return ScanEnd(position, next_offset, _content_problem(batch))
         on_run(run)
@@ -111,7 +113,7 @@ def _header_problem(batch: BatchCursor, next_offset: int, gaps: bool) -> str | N
         return f"magic is {batch.magic}, not {MAGIC}"
     if not batch.base_offset < batch.next_offset <= UNLIMITED:
         return f"last offset delta is {batch.last_offset - batch.base_offset}"
-    if batch.base_offset != next_offset and (batch.base_offset < next_offset or not gaps):
+    if not 0 <= batch.base_offset - next_offset <= (MAX_RELATIVE_OFFSET if gaps else 0):
         return f"base offset is {batch.base_offset}, not {next_offset}"
     return None
 
@@ -135,11 +137,7 @@ def find_valid_batch(read: Reader, size: int, position: int, next_offset: int) -
         for match in candidate.finditer(chunk, 0, len(chunk) - 1):
             if not batch.move_to(position + match.start()):
                 break
-            if (
-                _header_problem(batch, next_offset, True) is None
-                and batch.end <= size
-                and batch.base_offset - next_offset <= MAX_RELATIVE_OFFSET
-            ):
+            if _header_problem(batch, next_offset, True) is None and batch.end <= size:
                 budget -= batch.size
                 if budget < 0 or _is_valid(read(batch.position, batch.size), batch.header()):
                     return batch.position
