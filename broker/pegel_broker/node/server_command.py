@@ -180,6 +180,12 @@ def server(
 
     config = read_config(config_file, settings, options, topics)
     if (Path(config.data_dir) / "meta.properties").exists():
+        parent = Path(config.data_dir).absolute().parent
+        if (parent / "raft").is_dir():
+            raise click.UsageError(
+                f"{config.data_dir} is only a part of a node's data directory: "
+                f"use --data-dir {parent}"
+            )
         raise click.UsageError(
             f"{config.data_dir} contains data of Apache Kafka, which Pegel cannot take over: "
             "use another --data-dir (or log.dirs)"

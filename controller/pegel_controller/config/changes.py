@@ -13,6 +13,11 @@ from pegel_controller.config.topic_keys import TOPIC_CONFIGS
 # time.
 _OF_ONE_BROKER = (PREFIX, "sasl.", "ssl.", "principal.builder.class", "cordoned.log.dirs")
 _LAGS = ("min.compaction.lag.ms", "max.compaction.lag.ms")
+# Properties of a topic that people take for settings, and the option that changes each.
+_OPTIONS = {
+    **dict.fromkeys(("replication.factor", "default.replication.factor"), "--replication"),
+    **dict.fromkeys(("partitions", "num.partitions"), "--partitions"),
+}
 
 
 def validate_topic_configs(
@@ -25,13 +30,18 @@ def validate_topic_configs(
     for name in sorted(configs):
         key = TOPIC_CONFIGS.get(name)
         if key is None:
-            close = difflib.get_close_matches(name, TOPIC_CONFIGS, 1, 0.7)
-            meant = f" (did you mean {close[0]}?)" if close else ""
-            raise InvalidConfigError(f"Topics have no setting {name}{meant}")
+            raise InvalidConfigError(f"Topics have no setting {name}{_instead_of(name)}")
         parse(key, configs[name])
     every = {**(kept or {}), **configs}
     if any(name in configs for name in _LAGS) and all(name in every for name in _LAGS):
         _check_lags(every)
+
+
+def _instead_of(name: str) -> str:
+    if name in _OPTIONS:
+        return f": give {_OPTIONS[name]} to `pegel topics create` or `pegel topics alter`"
+    close = difflib.get_close_matches(name, TOPIC_CONFIGS, 1, 0.7)
+    return f" (did you mean {close[0]}?)" if close else ""
 
 
 def _check_lags(configs: Mapping[str, str]) -> None:

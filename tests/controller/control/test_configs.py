@@ -43,6 +43,8 @@ def _set(h: Harness, kind: int = TOPIC, name: str = "t") -> dict[str, str]:
     ("resource", "error", "why"),
     [
         ((TOPIC, "t", [("nope", SET, "1")]), 40, "Topics have no setting nope"),
+        ((TOPIC, "t", [("replication.factor", SET, "3")]), 40, "give --replication to"),
+        ((TOPIC, "t", [("num.partitions", SET, "3")]), 40, "give --partitions to"),
         ((TOPIC, "t", [("retention.ms ", SET, "1")]), 40, "Topics have no setting"),
         ((TOPIC, "t", [("nope", APPEND, "1")]), 40, "works only on lists"),
         ((TOPIC, "t", [(RETENTION, SUBTRACT, "1")]), 40, "works only on lists"),

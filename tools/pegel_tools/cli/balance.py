@@ -524,10 +524,9 @@ def show_plan(
         )
     print_table(["broker", "replicas", "leads", "holds"], shares, right=(0,))
     copies = sum(bool(m.added) for m in planned.moves)
-    echo(
-        f"the plan changes {counted(len(planned.moves), 'partition')}, {copies} of them by copying "
-        f"{size_text(planned.bytes_to_copy)}"
-    )
+    copying = f"{copies} of them by copying {size_text(planned.bytes_to_copy)}"
+    changes = counted(len(planned.moves), "partition")
+    echo(f"the plan changes {changes}, {copying if copies else 'and copies nothing'}")
 
 
 def _diff(move: Move) -> str:

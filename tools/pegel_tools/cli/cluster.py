@@ -38,7 +38,14 @@ if TYPE_CHECKING:
     )
 
 
-@click.group(cls=OpenGroup, entry_point_group="pegel.commands.cluster")
+_HINTS = dict.fromkeys(
+    ("reassign", "move"),
+    "`pegel cluster balance` spreads replicas evenly, and `pegel cluster drain` empties a broker. "
+    "To choose a partition's brokers yourself, call `client.admin.alter_reassignments` in Python.",
+)
+
+
+@click.group(cls=OpenGroup, entry_point_group="pegel.commands.cluster", hints=_HINTS)
 def cluster() -> None:
     """Inspect the cluster, balance its load, drain and remove brokers.
 

@@ -180,7 +180,8 @@ def _print_incident(incident: Incident) -> None:
 
     first, *others = incident.causes
     if not (others or incident.effects or incident.outlook):
-        echo(f"  {_coloured(first)}: {first.command}" if first.command else f"  {_coloured(first)}")
+        is_new = first.command and f"`{first.command}`" not in first.text
+        echo(f"  {_coloured(first)}: {first.command}" if is_new else f"  {_coloured(first)}")
         return
     for cause in incident.causes:
         echo(f"  {_coloured(cause)}")

@@ -74,13 +74,20 @@ async def _explain_group(name: str, bootstrap: str, timeout: float, as_json: boo
 async def _explain_topic(
     topic: str, partition: int | None, bootstrap: str, timeout: float, last: int, as_json: bool
 ) -> None:
+    from pegel.errors import TopicNotFoundError
     from pegel_tools.health.diagnosis import explain_partitions, find_obstacles
     from pegel_tools.health.explain import document
     from pegel_tools.health.unchecked import Gaps
 
     gaps = Gaps()
     async with connect(bootstrap, timeout) as client:
-        found = await explain_partitions(client, topic, partition, timeout, gaps=gaps)
+        try:
+            found = await explain_partitions(client, topic, partition, timeout, gaps=gaps)
+        except TopicNotFoundError as error:
+            name, _, number = topic.rpartition("-")  # Messages name partitions as orders-0.
+            if partition is None and name and number.isdecimal():
+                error.add_note(f"if you mean a partition, run `pegel explain {name} {number}`")
+            raise
         obstacles = await find_obstacles(client, found, timeout, gaps)
     if as_json:
         documents = [document(e, obstacles.get(e.partition)) for e in found]

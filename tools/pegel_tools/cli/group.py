@@ -26,10 +26,19 @@ class Group(click.Group):
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         name = args[0]
-        is_missing = name in self._hints and self.get_command(ctx, name) is None
-        if is_missing and not ctx.resilient_parsing:
-            raise click.UsageError(f"No such command {name!r}. {self._hints[name]}", ctx)
+        is_missing = not name.startswith("-") and self.get_command(ctx, name) is None
+        if is_missing and not ctx.resilient_parsing and (hint := self._hint(ctx, args)):
+            raise click.UsageError(f"No such command {name!r}. {hint}", ctx)
         return super().resolve_command(ctx, args)
+
+    def _hint(self, ctx: click.Context, args: list[str]) -> str:
+        """What to do instead of the unknown command with which ``args`` begins, or ""."""
+        if args[0] in self._hints:
+            return self._hints[args[0]]
+        # At the top, the second word is often a group, as in `pegel create topics`.
+        if ctx.parent is not None and len(args) > 1 and args[1] in self.list_commands(ctx):
+            return f"The command comes first: `{ctx.command_path} {args[1]} …`."
+        return ""
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         commands = [(name, self.get_command(ctx, name)) for name in self.list_commands(ctx)]

@@ -61,21 +61,33 @@ class _Commands(OpenGroup):
         except click.UsageError as error:
             import difflib
 
-            near = difflib.get_close_matches(args[0], self.list_commands(ctx), n=1)
+            near = self._within_groups(ctx, args[0]) or difflib.get_close_matches(
+                args[0], self.list_commands(ctx), n=1
+            )
             if not near or args[0] in _HINTS:
                 raise
-            raise click.UsageError(f"{error.message} Did you mean {near[0]!r}?", ctx) from None
+            meant = " or ".join(map(repr, near))
+            raise click.UsageError(f"{error.message} Did you mean {meant}?", ctx) from None
+
+    def _within_groups(self, ctx: click.Context, name: str) -> list[str]:
+        """The commands of this name in the groups that people use first."""
+        groups = {word: self.get_command(ctx, word) for word in ("topics", "cluster")}
+        return [
+            f"{word} {name}"
+            for word, group in groups.items()
+            if isinstance(group, click.Group) and name in group.list_commands(ctx)
+        ]
 
 
 def _tell_version(context: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if wanted:
         from pegel.protocol.build import ADVICE, BUILD
         from pegel.runtime.version import current_version
-        from pegel_tools.cli.output import echo
+        from pegel_tools.cli.output import echo, echo_wrapped
 
         echo(f"pegel, version {current_version()} ({BUILD})")
         if BUILD in ADVICE and sys.stdout.isatty():  # Scripts read the last word.
-            echo(click.wrap_text(ADVICE[BUILD]))
+            echo_wrapped("", ADVICE[BUILD])
         context.exit()
 
 

@@ -90,29 +90,32 @@ async def _with_bar(go: Go) -> ExecutionResult:
     # Imported here because loading rich takes longer than most commands take to run.
     from rich import progress
     from rich.console import Console
-    from rich.progress import BarColumn, DownloadColumn, TextColumn
+    from rich.progress import BarColumn, TextColumn
 
     bar = progress.Progress(
         TextColumn("moving"),
         BarColumn(),
-        DownloadColumn(),
-        TextColumn("{task.fields[moves]}"),
-        TextColumn("{task.fields[left]}"),
+        TextColumn("{task.fields[text]}"),
         console=Console(stderr=True),
     )
     with bar:
-        task = bar.add_task("moving", total=1, moves="", left="")
+        task = bar.add_task("moving", total=1, text="")
 
         def show(now: Progress) -> None:
-            bar.update(
-                task,
-                completed=now.bytes_done,
-                total=max(1, now.bytes_total),
-                moves=f"{now.moves_done}/{now.moves_total} partitions",
-                left=pace_text(now.rate, now.seconds_left),
-            )
+            share, text = bar_state(now)
+            bar.update(task, completed=share, text=text)
 
         return await go(show)
+
+
+def bar_state(now: Progress) -> tuple[float, str]:
+    """How full the bar is, from 0 to 1, and the text beside it."""
+    moves = f"{now.moves_done}/{now.moves_total} partitions"
+    if not now.bytes_total:
+        return now.moves_done / max(1, now.moves_total), moves
+    share = now.bytes_done / now.bytes_total
+    copied = f"{int(100 * share)}% of {size_text(now.bytes_total)}"
+    return share, f"{moves}, {copied}, {pace_text(now.rate, now.seconds_left)}"
 
 
 async def _with_lines(go: Go) -> ExecutionResult:

@@ -12,6 +12,7 @@ from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 
 import click
+from click.core import ParameterSource
 
 from pegel_tools.cli.login import (
     doubtful_password,
@@ -248,6 +249,10 @@ def explain(error: Exception) -> str:
     there = _CLIENT in known and known[_CLIENT]._cluster.pool.greeted
     if silent and not there:
         text += "; start a cluster with `pegel up`, or give the address of yours with --bootstrap"
+        source = None if context is None else context.get_parameter_source("bootstrap")
+        if source in {ParameterSource.COMMANDLINE, ParameterSource.ENVIRONMENT}:
+            # A broker opens its port only when it has joined a cluster.
+            text += "; if your broker is running, its log says what it is waiting for"
     if (silent and there) or (isinstance(error, BrokerError) and error.code.name in _HEALTH_TELLS):
         text += "; `pegel cluster health` shows why"
     if isinstance(error, NoControllerError):

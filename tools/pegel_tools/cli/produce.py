@@ -69,7 +69,7 @@ def _print_offsets(records: OffsetRange, as_json: bool) -> None:
     echo(f"{records.topic}-{records.partition}: {offsets if first >= 0 else 'offset unknown'}")
 
 
-@click.command()
+@click.command(context_settings={"allow_extra_args": True})  # to refuse them with advice
 @click.argument("topic")
 @cluster_options
 @click.option(
@@ -169,6 +169,11 @@ def produce(
     pegel consume orders --from-beginning --exit-at-end --json |
         pegel produce copy --json-lines
     """
+    if extra := click.get_current_context().args:
+        raise click.UsageError(
+            f"unexpected argument {extra[0]!r}: records come from standard input, as in "
+            "`echo hello | pegel produce TOPIC` or `pegel produce TOPIC < FILE`"
+        )
     if json_lines and key_separator is not None:
         raise click.UsageError(
             "a JSON line contains its key: leave out --key-separator or --json-lines"

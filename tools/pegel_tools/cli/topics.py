@@ -103,6 +103,8 @@ async def list_topics(bootstrap: str, timeout: float, internal: bool, as_json: b
 @click.option("--partitions", type=PARTITIONS, help="[default: the broker's setting]")
 @click.option(
     "--replication",
+    "--replication-factor",
+    "replication",
     type=REPLICAS,
     help="Replicas of each partition. [default: the broker's setting, which is 1 as in Kafka, and "
     "up to 3 with `pegel up`]",
@@ -313,6 +315,8 @@ async def grow(name: str, bootstrap: str, timeout: float, partitions: int, as_js
 )
 @click.option(
     "--replication",
+    "--replication-factor",
+    "replication",
     type=REPLICAS,
     help="The new number of replicas of each partition. The command waits until new replicas are "
     "in sync; the topic can be written throughout.",

@@ -50,6 +50,18 @@ class Number(click.FloatRange):
         return "" if self.min is None and self.max is None else super()._describe_range()
 
 
+class WholeNumber(click.IntRange):
+    """Says plainly that a word is no number, where Click calls it "not a valid integer range"."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
+        try:
+            int(value)
+        except ValueError:
+            self.fail(f"{value!r} is not a whole number", param, ctx)
+        number: int = super().convert(value, param, ctx)
+        return number
+
+
 class AckChoice(click.Choice):  # type: ignore[type-arg]
     """Some of the ack modes "0", "1" and "all"; "leader" stands for "1", and "-1" for "all"."""
 
@@ -78,10 +90,10 @@ class Directory(click.Path):
 
 # Limits of protocol fields: larger numbers could not be sent.
 _INT64, _INT32, _INT16 = 2**63 - 1, 2**31 - 1, 2**15 - 1
-PARTITION = NODE = click.IntRange(0, _INT32)
-PARTITIONS = click.IntRange(1, _INT32)
-REPLICAS = click.IntRange(1, _INT16)
-REVISION = click.IntRange(1, _INT64)
+PARTITION = NODE = WholeNumber(0, _INT32)
+PARTITIONS = WholeNumber(1, _INT32)
+REPLICAS = WholeNumber(1, _INT16)
+REVISION = WholeNumber(1, _INT64)
 # Bytes per second: 20MB/s.
 RATE = Typed("rate", parse_rate)
 

@@ -41,7 +41,11 @@ def _schema_options(field: str) -> Callable[[Callable[..., None]], Callable[...,
     return lambda function: schema(message(function))
 
 
-@click.command(params=list(plain.params), help=f"{(plain.help or '').rstrip()}\n    {_EXAMPLE}")
+@click.command(
+    params=list(plain.params),
+    context_settings=plain.context_settings,
+    help=f"{(plain.help or '').rstrip()}\n    {_EXAMPLE}",
+)
 @_schema_options("value")
 @_schema_options("key")
 @schema_registry_option
