@@ -14,7 +14,7 @@ from typing import Any
 
 import pegel
 from pegel.errors import AuthorizationError, PegelError
-from pegel_bench import costs
+from pegel_bench import costs, delay
 from pegel_bench.cleanup import check_right_to_delete, delete_with_groups
 from pegel_bench.disk_space import DiskSpace, free_bytes
 from pegel_bench.environment import environment
@@ -230,9 +230,11 @@ class Bench:
     ) -> LoadResult:
         """Run one load, showing its progress. Raises PegelError."""
         checked_at = time.monotonic()
+        proxies = delay.ProxyLoad()
 
         def watch(phase: str, figures: list[dict[str, Any]]) -> None:
             nonlocal checked_at
+            proxies.sample(phase)
             if target.cluster is None and time.monotonic() > checked_at + _SPACE_CHECK_SECONDS:
                 self.space[target.name].check()
                 checked_at = time.monotonic()
@@ -245,6 +247,8 @@ class Bench:
         self._groups_by_topic.setdefault(spec.topic, set()).update(spec.group_names)
         with self.watched([limited]):
             result = run_workers(limited, self.processes, self.interrupt, watch)
+        if target.delay_ms is not None:
+            proxies.add_to(result)
         if limited.seconds < spec.seconds:
             result.notes.append(budget.NOTE)
         return result
@@ -293,6 +297,8 @@ class Bench:
         text = ", ".join(f"{k} {v}" for k, v in case.items())
         row = to_row(self.load(target, spec, text), target, case, workload, number)
         row.client = spec.driver
+        if spec.rate:
+            row.figures["offered_per_s"] = spec.rate * spec.batch_records
         row.unacknowledged = int(row.figures["failed"])
         row.ok = row.ok and not row.unacknowledged
         requests = row.figures.get("requests_per_s", 0.0) * row.figures["seconds"]
@@ -371,6 +377,9 @@ def to_row(
     if result.unread:  # the slowest records are missing from the histogram
         consumed = [name for name in figures if name.startswith("consumed_")]
         row.lower_bounds = list(dict.fromkeys(row.lower_bounds + consumed))
+    if result.busy_share:
+        figures["generator_late_ms"] = result.behind_ms
+        figures["generator_cpu_percent"] = 100 * result.busy_share
     if result.behind_ms > 1.0:
         row.notes.append(
             f"the load generator itself was up to {result.behind_ms:.1f} ms late (99th percentile)"

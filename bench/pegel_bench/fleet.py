@@ -226,6 +226,7 @@ def add_up(results: Sequence[LoadResult]) -> LoadResult:
     )
     total.seconds = max(r.seconds for r in results)
     total.behind_ms = max(r.behind_ms for r in results)
+    total.busy_share = max(r.busy_share for r in results)
     total.replication_seconds = max(r.replication_seconds for r in results)
     total.interrupted = any(r.interrupted for r in results)
     total.histogram = merge([r.histogram for r in results]).encode()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable, Mapping
 from importlib.util import find_spec
 from itertools import permutations
@@ -19,6 +20,7 @@ from pegel_tools.cli.value_types import SECONDS, Number
 F = TypeVar("F", bound=Callable[..., object])
 DRIVERS = ("raw", "pegel", "librdkafka")
 METRICS_PORT = 9310  # where Pegel's configuration of Prometheus looks for a benchmark
+LIMIT_MISSED = 3  # exit code; 1 means that records were lost, and 2 a wrong option
 INTERRUPTED = 130  # exit code, as of a shell
 
 
@@ -43,6 +45,24 @@ class OutputFile(click.Path):
 
 class _Megabytes(Number):
     name = "number of megabytes"
+
+
+# Before Click 8.4, ParamType takes no type argument.
+class ListOf(click.ParamType):  # type: ignore[type-arg]
+    """One number of the type ``each``, or several with commas; always converted to a list."""
+
+    name = "list"
+
+    def __init__(self, each: Any) -> None:
+        self._each = each
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        parts = [part.strip() for part in str(value).split(",")]
+        if any(re.fullmatch("0[0-9]{2}", part) for part in parts):
+            self.fail(
+                f"commas separate the values: write {''.join(parts)}, not {value}", param, ctx
+            )
+        return list(dict.fromkeys(self._each.convert(part, param, ctx) for part in parts))
 
 
 def write_results(path: str, write: Callable[[str], object]) -> bool:
@@ -167,8 +187,11 @@ def common(function: F) -> F:
     return function
 
 
-def load_options(*, record_bytes: int, seconds: float = 3.0) -> Callable[[F], F]:
-    """Options of subcommands that generate load."""
+def load_options(
+    *, record_bytes: int, seconds: float = 3.0, sizes: bool = False
+) -> Callable[[F], F]:
+    """Options of subcommands that generate load. ``sizes``: --record-bytes takes a list."""
+    size = click.IntRange(1, 16_000_000)
     options = [
         click.option(
             "--seconds",
@@ -201,10 +224,11 @@ def load_options(*, record_bytes: int, seconds: float = 3.0) -> Callable[[F], F]
         ),
         click.option(
             "--record-bytes",
-            type=click.IntRange(1, 16_000_000),
+            type=ListOf(size) if sizes else size,
             default=record_bytes,
             show_default=True,
-            help="Size of each value.",
+            metavar="N,…" if sizes else None,
+            help="Size of each value" + ("; a list compares several sizes." if sizes else "."),
         ),
         click.option(
             "--compression",

@@ -10,8 +10,13 @@ from typing import Any
 from pegel.protocol.build import ADVICE
 from pegel_bench import interpreter
 from pegel_bench.advice import with_advice
+from pegel_bench.cases import case_words
 from pegel_bench.costs import Costs
 from pegel_bench.goals import Goal
+from pegel_bench.notes import merged
+
+# The workloads of --find-rate: its result for each mode, and the steps that led there.
+HIGHEST_RATE, RATE_STEPS = "highest-rate", "rate-steps"
 
 
 @dataclass(slots=True, kw_only=True)
@@ -57,9 +62,40 @@ class Row:
         return ", ".join(f"{key} {value}" for key, value in self.case.items())
 
     @property
+    def mode(self) -> str | None:
+        """The ack mode, if the run measures modes; failover leaves its default out of the case."""
+        mode: str | None = self.case.get("acks", "all" if self.workload == "failover" else None)
+        return mode
+
+    @property
     def has_losses(self) -> bool:
         """Whether the log lacks acknowledged records, or has some twice."""
         return bool(self.figures.get("lost") or self.figures.get("doubled"))
+
+    @property
+    def failures(self) -> list[str]:
+        found = []
+        if self.unacknowledged:
+            found.append(
+                f"{self.unacknowledged:,} records were never acknowledged: "
+                f"{with_advice(self.errors)}"
+            )
+        if unread := self.figures.get("unread"):
+            found.append(
+                f"{unread:,.0f} records did not reach a consumer in time: reduce the load, or "
+                "check the cluster's health"
+            )
+        if unarrived := self.figures.get("unarrived"):
+            found.append(
+                f"{unarrived:,.0f} records did not reach the log in time: a broker may have "
+                "failed, refused them, or throttled the producer; acks=0 has no responses, so use "
+                "--acks 1 to see the reason"
+            )
+        if self.has_losses:
+            lost, doubled = self.figures.get("lost", 0), self.figures.get("doubled", 0)
+            records = "records" if self.mode == "0" else "acknowledged records"
+            found.append(f"{lost:,.0f} {records} lost, {doubled:,.0f} doubled")
+        return found
 
     @property
     def key(self) -> tuple[str, str]:
@@ -83,40 +119,24 @@ class Report:
 
     @property
     def failures(self) -> list[str]:
-        found = []
-        for row in self.rows:
-            if row.unacknowledged:
-                found.append(
-                    f"{row.target}, {row.label}: {row.unacknowledged:,} records were never "
-                    f"acknowledged: {with_advice(row.errors)}"
-                )
-            if unread := row.figures.get("unread"):
-                found.append(
-                    f"{row.target}, {row.label}: {unread:,.0f} records did not reach a consumer "
-                    "in time: reduce the load, or check the cluster's health"
-                )
-            if unarrived := row.figures.get("unarrived"):
-                found.append(
-                    f"{row.target}, {row.label}: {unarrived:,.0f} records did not reach the log in "
-                    "time: a broker may have failed, refused them, or throttled the producer; "
-                    "acks=0 has no responses, so use --acks 1 to see the reason"
-                )
-            lost, doubled = row.figures.get("lost", 0), row.figures.get("doubled", 0)
-            if lost or doubled:
-                records = "records" if row.case.get("acks") == "0" else "acknowledged records"
-                found.append(
-                    f"{row.target}, {row.label}: {lost:,.0f} {records} lost, {doubled:,.0f} doubled"
-                )
-        return found
+        return [f"{row.target}, {row.label}: {text}" for row in self.rows for text in row.failures]
+
+    def name_of(self, row: Row) -> str:
+        """The row's case in words, and its target if there are several."""
+        words = case_words(row.case)
+        return f"{row.target}, {words}" if len(self.targets) > 1 else words
 
     @property
     def notes(self) -> list[str]:
-        notes = [f"{row.target}, {row.label}: {note}" for row in self.rows for note in row.notes]
+        # A search overloads the cluster on purpose, and its result has the notes that matter.
+        named = [(self.name_of(row), row) for row in self.rows if row.workload != RATE_STEPS]
+        of_rows = [(name, note) for name, row in named for note in row.notes]
+        notes = merged(of_rows, len({name for name, _ in named}))
         if self.environment.get("python_optimized") is False:
             notes.append(interpreter.NOTE)
         if advice := ADVICE.get(self.environment.get("build", "")):
             notes.append(advice)
-        return list(dict.fromkeys(notes))
+        return notes
 
 
 @dataclass(frozen=True, slots=True)

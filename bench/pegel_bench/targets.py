@@ -17,6 +17,7 @@ from pegel.errors import ConnectionFailedError, NoTokenError, PegelError, is_shu
 from pegel.protocol.build import BUILD
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
+from pegel_bench.delay import delayed_cluster
 from pegel_bench.interpreter import is_optimized
 from pegel_bench.kafka import VERSION as KAFKA_VERSION
 from pegel_bench.kafka import KafkaCluster
@@ -49,6 +50,8 @@ class Target:
     timeout: float = DEFAULT_TIMEOUT
     # False if it was still getting faster when its warm-up ended.
     is_steady: bool = True
+    # Each way between the brokers, through proxies in this process; None without proxies.
+    delay_ms: float | None = None
 
     @property
     def brokers(self) -> int:
@@ -116,6 +119,7 @@ class Plan:
     # Only one broker is a controller, and two more nodes are controllers alone.
     separate_roles: bool = False
     timeout: float = DEFAULT_TIMEOUT
+    delay_ms: float | None = None  # each way between Pegel's brokers
 
     @property
     def nodes(self) -> tuple[int, int, int]:
@@ -163,9 +167,12 @@ def kill_own(found: Iterable[Target], say: Say) -> None:
 def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     if plan.bootstrap is not None:
         return _given("target", plan.bootstrap, plan.timeout)
-    say(f"starting {plan.brokers} Pegel brokers ({BUILD})")
+    apart = "" if plan.delay_ms is None else f", with a delay of {plan.delay_ms:g} ms each way"
+    say(f"starting {plan.brokers} Pegel brokers ({BUILD}){apart}")
 
     def make() -> LocalCluster:
+        if plan.delay_ms is not None:
+            return delayed_cluster(plan.brokers, plan.settings, plan.delay_ms, tls=plan.tls)
         both, arbiters, observers = plan.nodes
         return LocalCluster(
             both, settings=plan.settings, arbiters=arbiters, observers=observers, tls=plan.tls
@@ -182,6 +189,7 @@ def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
         cluster,
         dict(plan.settings),
         another=make,
+        delay_ms=plan.delay_ms,
     )
 
 

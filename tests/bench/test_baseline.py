@@ -11,9 +11,9 @@ from dev.support.fake_broker import FakeCluster
 from pegel_bench.baseline import SECTIONS
 from pegel_bench.goals import Against, Goal
 from pegel_bench.report import goals as words
+from pegel_bench.report.figures import COLUMNS
 from pegel_bench.report.markdown import markdown
 from pegel_bench.report.page import page
-from pegel_bench.report.table import COLUMNS
 from pegel_bench.result import Report, Row
 from pegel_bench.verdict import judge
 from tests.bench.reports import report as report_of

@@ -34,6 +34,10 @@ def test_a_gap_before_the_failure_does_not_count() -> None:
     )
 
 
+def test_a_client_without_an_acknowledgement_before_the_failure_waits_from_the_failure_on() -> None:
+    assert longest_gap(_acknowledged(1.4, 1.5), at=1.0, end=1.6, begins_until=5.0) == (1.0, 1.4)
+
+
 def test_a_client_that_never_recovers_counts_until_the_end() -> None:
     assert longest_gap(_acknowledged(0.0, 0.5, 0.9), at=1.0, end=5.0, begins_until=3.0) == (
         0.9,

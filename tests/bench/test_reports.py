@@ -138,7 +138,7 @@ def test_every_plot_is_well_formed_and_escaped() -> None:
     ]
     text = page(report(*rows, failed, *grown))
     plots = re.findall(r"<svg.*?</svg>", text, re.DOTALL)
-    assert len(plots) == 2 + 1 + 3
+    assert len(plots) == 1 + 3 * 2  # a timeline, and three curves with their legends
     for plot in plots:
         ElementTree.fromstring(plot)
     assert "k<afka" not in text
@@ -147,12 +147,12 @@ def test_every_plot_is_well_formed_and_escaped() -> None:
 
 def test_labels_of_events_a_millisecond_apart_do_not_overlap() -> None:
     names = ("SIGKILL", "noticed", "fenced", "elected", "longest gap ends")
-    plot = svg.timeline([("pegel", [-5.0, 31.0], [(float(i), n) for i, n in enumerate(names)], 0)])
+    plot = svg.timeline([-5.0, 31.0], [(float(i), n) for i, n in enumerate(names)], "ms", "c")
     said = {e.text or "": float(e.get("y", 0)) for e in ElementTree.fromstring(plot).iter("text")}
     heights = sorted(y for text, y in said.items() if text.startswith(names))
     assert len(heights) == len(names)
     assert all(b - a >= 10 for a, b in itertools.pairwise(heights))
-    strokes = re.search(r'class="s0" d="M[\d.]+ ([\d.]+)v', plot)
+    strokes = re.search(r'class="strokes c" d="M[\d.]+ ([\d.]+)v', plot)
     assert strokes is not None
     assert heights[-1] < float(strokes[1])
 

@@ -86,6 +86,8 @@ def bench() -> None:
 
     \b
     pegel bench                              compares the ack modes
+    pegel bench --delay-ms 20                with brokers in several regions
+    pegel bench --find-rate --max-p99-ms 50  finds each mode's highest rate
     pegel bench end-to-end --groups 2        a load like your application's
     pegel bench throughput --compare kafka   takes turns with Apache Kafka
     pegel bench latency -b host:9092         measures an existing cluster

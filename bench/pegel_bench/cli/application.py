@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from typing import Any
 
 import click
@@ -12,7 +11,17 @@ from pegel_bench.cli.arguments import (
     TIMED_DRIVERS,
     client_option,
     load_spec,
+    payload_file_option,
+    read_payloads,
     split_options,
+)
+from pegel_bench.cli.comparing import (
+    Lists,
+    delay_option,
+    latency_limits,
+    prepare_search,
+    rates_option,
+    throughput_limits,
 )
 from pegel_bench.cli.running import run
 from pegel_bench.options import (
@@ -28,13 +37,7 @@ _NOT_RAW = ("records", "producers", "keys", "groups", "linger_ms", "payload_file
 
 @click.command("end-to-end")
 @click.option("--acks", default="1,all", show_default=True, help="Any of 0, 1 and all.")
-@click.option(
-    "--rate",
-    type=Number(min=0.1),
-    default=500.0,
-    show_default=True,
-    help="Records per second, of all producers together.",
-)
+@rates_option(500.0, "Records per second, of all producers together")
 @click.option(
     "--records",
     type=click.IntRange(min=1),
@@ -77,13 +80,12 @@ _NOT_RAW = ("records", "producers", "keys", "groups", "linger_ms", "payload_file
     show_default=True,
     help="How long a producer waits to fill a batch.",
 )
-@click.option(
-    "--payload-file",
-    type=click.Path(exists=True, dir_okay=False),
-    help="Each value is a random line of this file.",
-)
+@payload_file_option
 @client_option(*TIMED_DRIVERS)
-@load_options(record_bytes=100, seconds=5.0)
+@delay_option
+@latency_limits
+@throughput_limits
+@load_options(record_bytes=100, seconds=5.0, sizes=True)
 @common
 def end_to_end(**options: Any) -> None:
     """Measure your own load, from the producers to the consumers.
@@ -92,6 +94,7 @@ def end_to_end(**options: Any) -> None:
     pegel bench end-to-end --acks 0,1,all --rate 1000 --partitions 12
     pegel bench end-to-end --producers 4 --keys 10000 --groups 2 --members 3
     pegel bench end-to-end --records 100000 --payload-file orders.jsonl
+    pegel bench end-to-end --keys 1000 --find-rate --max-p99-ms 100
 
     A latency is the time from when a record should be sent until a consumer has it. The raw client
     is one producer and one consumer; every other load, and acks=0, uses Pegel's client.
@@ -101,14 +104,32 @@ def end_to_end(**options: Any) -> None:
     drivers = _drivers(setup, acks)
     _check_load(setup)
     if setup["records"] and not given("rate"):
-        setup["rate"] = 0.0
-    about = ""
-    if setup["payload_file"]:
-        setup["record_bytes"], about = _describe_payloads(setup["payload_file"])
-    spec = load_spec(
+        setup["rate"] = [0.0]
+    _, about = read_payloads(setup)
+    lists = Lists(setup)
+    prepare_search(shared, setup)
+    if setup["find_rate"] and (setup["records"] or len(drivers) > 1):
+        raise click.UsageError("--find-rate takes one --client, and no --records")
+
+    from pegel_bench.workloads.end_to_end import end_to_end
+    from pegel_bench.workloads.highest_rate import highest_rate
+
+    def work(bench: Any) -> None:
+        for size in lists.each_size(bench):
+            for rate in lists.rates:
+                spec = _load(setup, shared["seed"], record_bytes=size, rate=rate, driver=drivers[0])
+                if setup["find_rate"]:
+                    highest_rate(bench, spec, acks, setup["max_p99_ms"], to_consumer=True)
+                else:
+                    end_to_end(bench, spec, acks, drivers)
+
+    run(shared, setup, work, about)
+
+
+def _load(setup: dict[str, Any], seed: int, **more: Any) -> Any:
+    return load_spec(
         setup,
-        shared["seed"],
-        rate=setup["rate"],
+        seed,
         records=setup["records"] or 0,
         partitions=setup["partitions"],
         connections=setup["producers"],
@@ -117,11 +138,8 @@ def end_to_end(**options: Any) -> None:
         members=setup["members"],
         linger_ms=setup["linger_ms"],
         payload_file=setup["payload_file"] or "",
+        **more,
     )
-
-    from pegel_bench.workloads.end_to_end import end_to_end
-
-    run(shared, setup, lambda bench: end_to_end(bench, spec, acks, drivers), about)
 
 
 def _drivers(setup: dict[str, Any], acks: list[str]) -> list[str]:
@@ -145,8 +163,6 @@ def _check_load(setup: dict[str, Any]) -> None:
         raise click.UsageError("give either --records or --seconds")
     if given("records") and not given("rate") and given("warm_up") and setup["warm_up"]:
         raise click.UsageError("with --records, --warm-up needs --rate")
-    if given("payload_file") and given("record_bytes"):
-        raise click.UsageError("give either --payload-file or --record-bytes")
     if given("members") and not setup["groups"]:
         raise click.UsageError("--members needs --groups")
     if setup["members"] > setup["partitions"]:
@@ -154,16 +170,3 @@ def _check_load(setup: dict[str, Any]) -> None:
             f"each member needs a partition: give at least {setup['members']}",
             param_hint="--partitions",
         )
-
-
-def _describe_payloads(path: str) -> tuple[int, str]:
-    """Return the mean size of a value, and a line for the user. Raises click.BadParameter."""
-    from pegel.errors import PegelError
-    from pegel_bench.load.payloads import payloads_in
-
-    try:
-        lines = payloads_in(path)
-    except (PegelError, OSError) as error:
-        raise click.BadParameter(str(error), param_hint="--payload-file") from None
-    mean = math.ceil(sum(map(len, lines)) / len(lines))
-    return mean, f"values from {path}: {len(lines):,}, with {mean:,} bytes on average"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from typing import Any
 
@@ -11,6 +12,7 @@ from pegel_bench.options import (
     DRIVERS,
     F,
     check_drivers,
+    given,
 )
 from pegel_tools.cli.options import parse_settings
 
@@ -63,6 +65,39 @@ def client_settings_of(
     if settings:
         setup["client_settings"] = settings
     return settings
+
+
+def read_payloads(setup: dict[str, Any]) -> tuple[int, str]:
+    """Take ``--record-bytes`` from the lines of ``--payload-file``, if that is given.
+
+    Returns:
+        The length of the longest line, and a description for the user; 0 and "" without a file.
+
+    Raises:
+        click.UsageError.
+    """
+    from pegel.errors import PegelError
+    from pegel_bench.load.payloads import payloads_in
+
+    if not (path := setup["payload_file"]):
+        return 0, ""
+    if given("record_bytes"):
+        raise click.UsageError("give either --payload-file or --record-bytes")
+    try:
+        sizes = [len(line) for line in payloads_in(path)]
+    except (PegelError, OSError) as error:
+        raise click.BadParameter(str(error), param_hint="--payload-file") from None
+    mean = math.ceil(sum(sizes) / len(sizes))
+    setup["record_bytes"] = [mean]
+    return max(sizes), f"values from {path}: {len(sizes):,}, with {mean:,} bytes on average"
+
+
+def payload_file_option(function: F) -> F:
+    return click.option(
+        "--payload-file",
+        type=click.Path(exists=True, dir_okay=False),
+        help="Each value is a random line of this file.",
+    )(function)
 
 
 def refuse_costs(shared: dict[str, Any], command: str) -> None:

@@ -13,6 +13,7 @@ from pegel_bench.cli.arguments import (
     refuse_costs,
     split_options,
 )
+from pegel_bench.cli.comparing import delay_option
 from pegel_bench.cli.running import run
 from pegel_bench.options import (
     DRIVERS,
@@ -79,12 +80,14 @@ from pegel_tools.cli.value_types import Number
     metavar="FILE",
     help="Draw the first failure of all clusters on one time scale (SVG).",
 )
+@delay_option
 @common
 def failover(**options: Any) -> None:
     """Make a partition's leader fail, and measure how long nothing is acknowledged.
 
     Afterwards, the command checks that no acknowledged record is missing. With acks=1, a leader
     that dies may take some with it. With acks=0, a record counts as acknowledged once it is sent.
+    On one machine, followers are hardly behind: --delay-ms 20 --rate 1000 shows such losses.
     """
     shared, setup = split_options(options)
     shared["picture_file"] = setup.pop("picture_file")
@@ -98,7 +101,7 @@ def failover(**options: Any) -> None:
     acks = choices(setup["acks"], ACKS, "--acks")
     if "0" in acks and set(drivers) == {"raw"}:
         raise click.UsageError("the client raw needs responses: for --acks 0, use --client pegel")
-    spec = load_spec(setup, shared["seed"], rate=setup["rate"])
+    spec = load_spec(setup, shared["seed"], rate=setup["rate"], delay_ms=setup["delay_ms"] or 0.0)
     setup["first_warm_up"] = 0.0
 
     from pegel_bench.workloads.failover import failover

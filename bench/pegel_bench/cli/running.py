@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from pegel_bench.cli.comparing import LIMITS, check_delay
 from pegel_bench.options import (
     INTERRUPTED,
+    LIMIT_MISSED,
     METRICS_PORT,
     bootstrap_source,
     check_files,
@@ -39,7 +41,8 @@ def run(
 
     ``about`` is printed first, to announce what will be measured.
 
-    Exit codes: 0 done, 1 failed or records lost, 130 interrupted (after the partial results).
+    Exit codes: 0 done, 1 failed or records lost, 3 a limit missed, 130 interrupted (after the
+    partial results).
     """
     from rich.console import Console
 
@@ -48,18 +51,20 @@ def run(
     from pegel_bench import costs
     from pegel_bench.bench import Bench, Watcher
     from pegel_bench.fleet import Interrupt
+    from pegel_bench.limits import Limits
     from pegel_bench.report.metrics import Metrics
     from pegel_bench.report.screen import Screen
     from pegel_bench.targets import Target, kill_own, targets
 
     as_json = shared["as_json"]
     check_shared(shared)
+    check_delay(shared, setup)
     check_files()
     topic_config = _topic_config(shared, setup)
     console = Console(stderr=as_json)
     if not console.is_terminal:
         console = Console(stderr=as_json, width=PLAIN_WIDTH)
-    plan = _plan(shared)
+    plan = _plan(shared, setup.get("delay_ms"))
     bench: Bench | None = None
     found: list[Target] = []
     problem = ""
@@ -119,8 +124,10 @@ def run(
         if interrupt.asked:
             kill_own(found, screen.say)
     told = True
+    limits = Limits(**{name: setup.get(name) for name in LIMITS})
     try:
         if bench is not None and (bench.report.rows or not problem):
+            bench.report.goals += limits.goals(bench.report)
             told = _report(shared, console, bench)
     finally:
         if bench is not None:
@@ -132,7 +139,20 @@ def run(
         left = "the results above are partial" if measured else "nothing was measured"
         click.echo(f"pegel: interrupted: {left}", err=True)
         sys.exit(INTERRUPTED)
-    sys.exit(0 if told and bench is not None and not bench.leftovers and bench.report.ok else 1)
+    if not told or bench is None or bench.leftovers or not bench.report.ok:
+        sys.exit(1)
+    sys.exit(_check_limits(bench) if limits != Limits() else 0)
+
+
+def _check_limits(bench: Bench) -> int:
+    """Name each limit that was not shown to hold, and return the exit code."""
+    from pegel_bench.report.goals import misses
+    from pegel_bench.verdict import judge
+
+    missed = misses(judge(bench.report))
+    for text in missed:
+        click.echo(f"pegel: {text}", err=True)
+    return LIMIT_MISSED if missed else 0
 
 
 def _name_leftovers(bench: Bench) -> None:
@@ -174,7 +194,7 @@ def _announce(console: Console, bench: Bench) -> None:
         )
 
 
-def _plan(shared: dict[str, Any]) -> Any:
+def _plan(shared: dict[str, Any], delay_ms: float | None) -> Any:
     from pegel.config import parse_bootstrap
     from pegel_bench.load.access import log_in_all
     from pegel_bench.load.encryption import encrypt_all
@@ -209,6 +229,7 @@ def _plan(shared: dict[str, Any]) -> Any:
         tls=typed("tls") and shared["bootstrap"] is None,
         timeout=shared["timeout"],
         separate_roles=shared.get("separate_roles", False),
+        delay_ms=delay_ms,
     )
 
 

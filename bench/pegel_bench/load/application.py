@@ -276,10 +276,11 @@ class _Application:
         result.seconds = max(self._last_event - began, spec.scheduled_seconds(result.sent))
         result.cpu_seconds = time.process_time() - self._cpu
         result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - self._broker_cpu
-        if (share := result.cpu_seconds / (now - began)) > _BUSY:
+        share = result.busy_share = result.cpu_seconds / (now - began)
+        if share > _BUSY:
             result.notes.append(
-                f"the producers and consumers took {share:.0%} of the one core that they share, "
-                "so the figures include their own delays"
+                f"the producers and consumers took {100 * share:.0f} % of the one core that they "
+                "share, so the figures include their own delays"
             )
 
     def _check(self) -> None:

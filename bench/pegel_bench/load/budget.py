@@ -56,7 +56,8 @@ def overhead_bytes(spec: LoadSpec) -> float:
 
 def _stored_bytes(spec: LoadSpec) -> float:
     """The size of one record in the log, with its share of the batch."""
-    record = spec.record_bytes + _FRAMING_BYTES
+    # A line that is longer than a whole batch should be is sent in a batch of its own.
+    record = max(spec.record_bytes, spec.longest_value_bytes / spec.batch_records) + _FRAMING_BYTES
     if spec.kind == "end-to-end" and spec.driver == "pegel":
         record += _KEY_AND_HEADER_BYTES
     batch = HEADER_SIZE + (_MARKER_BYTES if spec.kind == "transactions" else 0)

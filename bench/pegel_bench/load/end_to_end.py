@@ -201,5 +201,5 @@ class _RawEndToEnd(RawProduce):
             fetcher.socket.close()
         self._consumed.close(time.perf_counter())
         super()._finish()
-        self.result.unread = max(0, self.result.unread - self.result.lost)
+        self.result.unread = max(0, self.result.unread - self.result.lost - self.result.unarrived)
         self.result.second_histogram = self._consumed.encode()

@@ -15,7 +15,7 @@ from pegel_bench.load.control import Control
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec
-from pegel_bench.load.values import endless_calls
+from pegel_bench.load.values import Values
 from pegel_bench.load.verification import check
 
 _CHUNK = 2_000
@@ -60,7 +60,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     )
     # A small budget must have room for several chunks.
     chunk = min(_CHUNK, spec.allowed_records // 4) or _CHUNK
-    calls = endless_calls(random.Random(spec.seed), chunk, spec.record_bytes)
+    calls = Values(spec).endless_batches(random.Random(spec.seed), chunk)
     allowance = Allowance(spec)
     own = spec.own_partitions
     control.wait_for_go()
@@ -80,7 +80,8 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
             if started:
                 break
             continue
-        messages = [{"value": v} for v in next(calls)]
+        values = next(calls)
+        messages = [{"value": v} for v in values]
         partition = own[number % len(own)]
         taken = producer.produce_batch(
             spec.topic, messages, partition=partition, on_delivery=on_failed
@@ -89,7 +90,9 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
         written[partition] += taken
         number += 1
         queued += taken
-        producer.poll(0.005 if taken < chunk else 0)
+        if started:
+            result.bytes += sum(map(len, values[:taken]))
+        producer.poll(0.005 if taken < len(values) else 0)
         now = time.perf_counter()
         if control.due(now):
             measured = queued - warm if started else 0
@@ -97,10 +100,10 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
                 "measure" if started else "warm-up",
                 sent=measured,
                 acknowledged=measured,
-                bytes=measured * spec.record_bytes,
+                bytes=result.bytes,
                 failed=failed,
             )
-        if spec.max_bytes and started and (queued - warm) * spec.record_bytes >= spec.max_bytes:
+        if spec.max_bytes and result.bytes >= spec.max_bytes:
             break
     result.notes += allowance.notes
     if left := producer.flush(_CLOSE_WAIT):
@@ -112,7 +115,6 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     result.interrupted = control.stopped
     result.sent = queued - warm if started else 0
     result.failed = failed
-    result.bytes = result.sent * spec.record_bytes
     result.acknowledged = result.sent - result.failed if spec.acks else 0
     _look(spec, control, written, result)
     return result

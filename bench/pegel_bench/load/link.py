@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from itertools import islice
 
 from pegel.errors import PegelError
 from pegel_bench.load.blocking_client import Address
@@ -38,7 +39,7 @@ class Link:
         unsent = self.unsent
         while unsent:
             try:
-                sent = self.socket.sendmsg([*unsent][:_IOV] if len(unsent) > 1 else unsent)
+                sent = self.socket.sendmsg([*islice(unsent, _IOV)])
             except BlockingIOError:
                 return False
             except OSError as error:

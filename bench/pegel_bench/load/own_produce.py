@@ -21,7 +21,7 @@ from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, LoadSpec, reason_of
-from pegel_bench.load.values import endless_calls
+from pegel_bench.load.values import Values
 from pegel_bench.load.verification import check
 from pegel_bench.processes import total_cpu_seconds
 
@@ -40,8 +40,7 @@ class _OwnProduce:
         self._ledger = Ledger()
         self._errors: dict[str, int] = {}
         self._allowance = Allowance(spec)
-        self._calls = endless_calls(random.Random(spec.seed), spec.batch_records, spec.record_bytes)
-        self._size = spec.batch_records * spec.record_bytes
+        self._calls = Values(spec).endless_batches(random.Random(spec.seed), spec.batch_records)
         # A batch contains exactly one call, without part of the next: brokers accept no larger
         # ones.
         self._call_bytes = sum(record_sizes(next(self._calls), None, None))
@@ -171,7 +170,8 @@ class _OwnProduce:
 
     async def _send(self, producer: Producer, partition: int, due: float, measured: bool) -> None:
         spec, result = self._spec, self._result
-        count, values = spec.batch_records, next(self._calls)
+        values = next(self._calls)
+        count = len(values)
         self._written += count
         if measured:
             result.requests += 1
@@ -202,7 +202,7 @@ class _OwnProduce:
         else:
             self._unacknowledged[partition] += count
         if measured:
-            result.bytes += self._size
+            result.bytes += sum(map(len, values))
             self._last_answer = now
 
     def _begin(self, now: float) -> None:

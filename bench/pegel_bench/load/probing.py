@@ -57,7 +57,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     probe.result.interrupted = control.stopped
     if not control.stopped:
         if spec.client_acks != "all":
-            time.sleep(_REPLICATION_WAIT)
+            time.sleep(_REPLICATION_WAIT + 4 * spec.delay_ms / 1000)
         probe.compare(asker)
     asker.close()
     return probe.result
@@ -149,6 +149,8 @@ class _EveryNodeProbe(_Probe):
         self._waiting: dict[Address, deque[tuple[int, float]]] = {}
         self._at = answer_offset(spec.topic)
         self._leader: Address | None = None
+        # With acks=all, a record may wait for a fetch that is on its way, and then for its own.
+        self._patience = _TIMEOUT + 4 * spec.delay_ms / 1000 * (spec.acks < 0)
 
     def work(self) -> None:
         spec = self.spec
@@ -160,7 +162,7 @@ class _EveryNodeProbe(_Probe):
             left = now + 1 / spec.rate - time.monotonic()
             if left > 0:
                 self._poll(left, forever=True)
-        self._poll(0.2, forever=True)
+        self._poll(0.2 + self._patience, forever=True)
         for link in self._links.values():
             link.close()
 
@@ -170,13 +172,13 @@ class _EveryNodeProbe(_Probe):
         frame = self._frame(number)
         before = self.result.acknowledged
         if self._leader is not None and self._send(self._leader, frame, number, now):
-            self._poll(_TIMEOUT)
+            self._poll(self._patience)
             if self.result.acknowledged > before:
                 return
         self._leader = None
         for address in self._addresses:
             self._send(address, frame, number, now)
-        self._poll(_TIMEOUT)
+        self._poll(self._patience)
 
     def _send(self, address: Address, frame: bytes, number: int, now: float) -> bool:
         waiting = self._waiting.setdefault(address, deque())

@@ -31,6 +31,7 @@ from pegel_bench.load.rejected_requests import Attempt, RejectedRequests
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.selector import exact_selector
 from pegel_bench.load.spec import LoadResult, LoadSpec, by_error
+from pegel_bench.load.values import Values
 from pegel_bench.load.verification import check
 from pegel_bench.load.wire import (
     Prepared,
@@ -102,17 +103,9 @@ class RawProduce:
 
     def _connect(self) -> None:
         spec = self.spec
+        source = Values(spec)
         for partition in spec.own_partitions:
-            self._prepared[partition] = prepare(
-                spec.topic,
-                partition,
-                acks=spec.acks,
-                records=spec.batch_records,
-                record_bytes=spec.record_bytes,
-                compression=spec.compression,
-                seed=spec.seed,
-                as_json=spec.json_values,
-            )
+            self._prepared[partition] = prepare(spec, partition, source)
         self._assign(self._asker.leaders(spec.topic, spec.partitions))
         highest = max(link.socket.fileno() for link in self._links)
         highest += spec.partitions if spec.reader_each else 0
@@ -206,6 +199,7 @@ class RawProduce:
         count = warm_count + max(1, int(spec.seconds * spec.rate))
         number = 0
         due = start
+        cpu = time.process_time()
         while number < count:
             now = time.perf_counter()
             while due <= now and number < count:
@@ -219,6 +213,9 @@ class RawProduce:
             self._poll(max(0.0, min(due - time.perf_counter(), _IDLE_WAIT)), None)
             if self._tick(now):
                 break
+        self.result.busy_share = (time.process_time() - cpu) / max(
+            time.perf_counter() - start, interval
+        )
         sent = time.perf_counter() - (start + warm_count * interval)
         self.result.sent_rate = max(0, number - warm_count) / max(sent, interval)
         self._drain()
@@ -257,13 +254,15 @@ class RawProduce:
     def _send(self, link: Link, due: float) -> None:
         request = link.next()
         self._sent_bytes += request.record_bytes
-        self._sent_to[request.partition] += request.records
         if self._measuring:
             self.result.requests += 1
             self.result.sent += request.records
             if not self.spec.acks:
                 self.result.bytes += request.record_bytes
         attempt = (due, request, self._measuring)
+        if not self.spec.acks:  # no other load uses the topic, so the offset is known
+            self._on_acknowledged(attempt, self._sent_to[request.partition])
+        self._sent_to[request.partition] += request.records
         if request.partition in self._refused:
             self._refused.hold(attempt)
         else:
@@ -362,7 +361,7 @@ class RawProduce:
             self._refused.hold(link.waiting.popleft())
 
     def _on_acknowledged(self, attempt: Attempt, offset: int) -> None:
-        """Called when a batch is in the log (for subclasses)."""
+        """Called when a batch is in the log or, with acks=0, is sent (for subclasses)."""
 
     def _on_refusal(self, attempt: Attempt, error: int) -> None:
         name = error_name(error)

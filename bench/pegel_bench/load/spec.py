@@ -41,7 +41,10 @@ class LoadSpec:
         doing, records: for "client": what to do, and with how many records; for "rebalance": the
             protocol.
         lines: for "client": records are lines of the standard library, with their files as keys.
-        json_values: for "raw": values are JSON events of varying length, like most real traffic.
+        json_values: for "produce": values are JSON events of varying length, like real traffic.
+        payload_file: for "produce", and "end-to-end" with "pegel": its lines are the values.
+        longest_value_bytes: the longest of these lines, whose mean is ``record_bytes``.
+        delay_ms: for "probe": the delay between the brokers, each way.
         max_bytes: end the measurement early after this many record bytes; 0 means never.
         allowed_records: the most that each worker of a closed loop may send; 0 means no limit.
 
@@ -49,7 +52,6 @@ class LoadSpec:
     ``records`` instead of ``seconds`` unless that is 0:
         groups, members: consumer groups, and the members of each; 0: a consumer without a group.
         keys: the number of different keys; 0: records have none.
-        payload_file: its lines are the values.
         allowed_bytes: the most that the log may have to store; 0 means no limit.
         is_compacted: whether the topic may drop records whose key is written again.
     """
@@ -92,6 +94,8 @@ class LoadSpec:
     keys: int = 0
     linger_ms: float = 0.0
     payload_file: str = ""
+    longest_value_bytes: int = 0
+    delay_ms: float = 0.0
     allowed_bytes: int = 0
     is_compacted: bool = False
 
@@ -132,6 +136,7 @@ class LoadResult:
         shortest_unacknowledged_ms: percentiles from there on are lower bounds, because something
             was never acknowledged; 0 if everything was.
         behind_ms: how late the generator itself sent, at the 99th percentile.
+        busy_share: of one core, by the generator of an open loop.
         broker_cpu_seconds: of ``LoadSpec.pids``, from the first measured send until the replicas
             had everything.
         replication_seconds: with acks=1, from the last response until the replicas had everything.
@@ -156,6 +161,7 @@ class LoadResult:
     verified: bool = False
     shortest_unacknowledged_ms: float = 0.0
     behind_ms: float = 0.0
+    busy_share: float = 0.0
     sent_rate: float = 0.0
     cpu_seconds: float = 0.0
     broker_cpu_seconds: float = 0.0

@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import json
 import random
-from collections.abc import Iterator
-from itertools import cycle, islice
+from collections.abc import Iterator, Sequence
+from itertools import accumulate, cycle
 
+from pegel_bench.load.payloads import payloads_in
+from pegel_bench.load.spec import LoadSpec
+
+# With a smaller mean, the fields of a JSON event would make the records longer than requested.
+JSON_BYTES_MIN = 100
 _KINDS = ("view", "click", "add to cart", "purchase")
 _PATH = "/shop/garden/tools/offers"
 # Values repeat only after more bytes than a usual batch has, or compression would remove them.
@@ -22,16 +27,40 @@ def values_of(rng: random.Random, records: int, record_bytes: int) -> list[bytes
     return [rng.randbytes(half) + text for _ in range(records)]
 
 
-def endless_values(rng: random.Random, record_bytes: int, at_least: int = 1) -> Iterator[bytes]:
-    """Values for a client that forms its own batches, with ``at_least`` different ones."""
+def endless_values(rng: random.Random, record_bytes: int) -> Iterator[bytes]:
+    """Values for a client that forms its own batches."""
     unique = min(_UNIQUE_BYTES // record_bytes, _UNIQUE_RECORDS_MAX)
-    return cycle(values_of(rng, max(unique, at_least), record_bytes))
+    return cycle(values_of(rng, max(unique, 1), record_bytes))
 
 
-def endless_calls(rng: random.Random, records: int, record_bytes: int) -> Iterator[list[bytes]]:
-    """Like ``endless_values``, with ``records`` values at a time."""
-    values = endless_values(rng, record_bytes, records)
-    return iter(lambda: list(islice(values, records)), None)
+class Values:
+    """Draws the values of a load's batches: random ones, JSON events, or lines of the user's file.
+
+    Raises:
+        OSError, PegelError: the file cannot be read.
+    """
+
+    def __init__(self, spec: LoadSpec) -> None:
+        self._record_bytes = spec.record_bytes
+        self._generate = json_values if spec.json_values else values_of
+        self._lines = payloads_in(spec.payload_file) if spec.payload_file else []
+
+    def batch(self, rng: random.Random, records: int) -> list[bytes]:
+        """Return this many values; fewer lines, if they would make the batch too large."""
+        if self._lines:
+            return _fitting(rng.choices(self._lines, k=records), records * self._record_bytes)
+        return self._generate(rng, records, self._record_bytes)
+
+    def endless_batches(self, rng: random.Random, records: int) -> Iterator[list[bytes]]:
+        """Batches for a client, drawn in advance so that drawing them is not measured."""
+        unique = min(_UNIQUE_BYTES // self._record_bytes, _UNIQUE_RECORDS_MAX)
+        return cycle([self.batch(rng, records) for _ in range(1 + unique // records)])
+
+
+def _fitting(lines: Sequence[bytes], room: int) -> list[bytes]:
+    """The first lines that fit into ``room`` bytes; at least one."""
+    count = sum(total <= room for total in accumulate(map(len, lines)))
+    return list(lines[: max(count, 1)])
 
 
 def json_values(rng: random.Random, records: int, record_bytes: int) -> list[bytes]:

@@ -25,7 +25,8 @@ from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_hea
 from pegel.protocol.record_batch.compression import decompress
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_bench.load.access import entered
-from pegel_bench.load.values import json_values, values_of
+from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.values import Values
 
 PRODUCE_VERSION = 9
 FETCH_VERSION = 12
@@ -34,6 +35,7 @@ CONNECT_TIMEOUT = 10.0
 # Different batches per partition, so that the checksum reveals a batch in the wrong place.
 VARIANTS = 4
 
+_PRODUCE_TIMEOUT_MS = 30_000
 # Received at once; see ``encryption``.
 _LEAST_SPACE_BYTES = 32 * 1024
 _RECORDS_BYTES_MAX = 2**31
@@ -59,36 +61,22 @@ class Prepared:
         return [bytes(self.head), self.body]
 
 
-def prepare(
-    topic: str,
-    partition: int,
-    *,
-    acks: int,
-    records: int,
-    record_bytes: int,
-    compression: str,
-    seed: int,
-    timeout_ms: int = 30_000,
-    as_json: bool = False,
-) -> list[Prepared]:
-    """Encode ``VARIANTS`` requests with random values of ``record_bytes`` each.
-
-    ``as_json``: the values are JSON events, and have that size only on average.
-    """
+def prepare(spec: LoadSpec, partition: int, source: Values) -> list[Prepared]:
+    """Encode ``VARIANTS`` requests of this load for one partition."""
     made = []
     for variant in range(VARIANTS):
-        rng = random.Random(f"{seed}/{partition}/{variant}")
-        values = (json_values if as_json else values_of)(rng, records, record_bytes)
-        batch = bytes(
-            encode_batch(
-                values, timestamps=int(time.time() * 1000), codec=Codec[compression.upper()]
-            )
-        )
+        rng = random.Random(f"{spec.seed}/{partition}/{variant}")
+        values = source.batch(rng, spec.batch_records)
+        codec = Codec[spec.compression.upper()]
+        batch = bytes(encode_batch(values, timestamps=int(time.time() * 1000), codec=codec))
         topic_data = TopicProduceData(
-            name=topic, partition_data=[PartitionProduceData(index=partition, records=batch)]
+            name=spec.topic, partition_data=[PartitionProduceData(index=partition, records=batch)]
         )
         request = ProduceRequest(
-            transactional_id=None, acks=acks, timeout_ms=timeout_ms, topic_data=[topic_data]
+            transactional_id=None,
+            acks=spec.acks,
+            timeout_ms=_PRODUCE_TIMEOUT_MS,
+            topic_data=[topic_data],
         )
         whole = b"".join(encode_request(request, PRODUCE_VERSION, 0, CLIENT_ID))
         at = whole.index(batch)
@@ -97,7 +85,7 @@ def prepare(
                 partition,
                 bytearray(whole[:at]),
                 whole[at:],
-                records,
+                len(values),
                 sum(map(len, values)),
                 records_checksum(memoryview(batch), 0, read_header(batch)),
             )

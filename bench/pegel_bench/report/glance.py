@@ -9,15 +9,15 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from pegel_bench.report.table import number, show_findings
-from pegel_bench.result import Report, Row, figure_summary, grouped
+from pegel_bench.cases import case_words
+from pegel_bench.report.figures import LIMITED_P99, MEGABYTES, OFFERED, P50, P99, RECORDS, Figure
+from pegel_bench.report.modes import RISKS, conditions, limited_latency, listed
+from pegel_bench.report.table import show_findings
+from pegel_bench.result import HIGHEST_RATE, RATE_STEPS, Report, Row, figure_summary, grouped
 
 _BAR_WIDTH = 24
-_RISKS = {
-    "0": "The producer waits for nothing, so it does not learn of records that are lost.",
-    "1": "The leader alone confirms. If it fails, records that no follower has copied are lost.",
-    "all": "All in-sync replicas confirm. No record is lost as long as one of them survives.",
-}
+# In the curve of a search, a full bar is this many times the limit.
+_FULL_BAR_LIMITS = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,74 +28,104 @@ class _Bar:
 
 
 def show(console: Console, report: Report) -> None:
-    """Print the result of ``pegel bench acks``."""
-    setup = report.setup
-    sections = (
-        (
-            f"Throughput in batches of {setup['batch_bytes'] / 1024:,.4g} KiB (more is better)",
-            list(_bars(report, "throughput", "mb_per_s", _rates)),
-        ),
-        (
-            f"Latency at {setup['rate']:,.10g} records a second (less is better; acks=0 has none)",
-            list(_bars(report, "latency", "p50_ms", _latencies)),
-        ),
-    )
-    for title, bars in sections:
-        if bars:
-            console.print(Text(f"\n{title}", "bold"))
-            console.print(_chart(bars, "#" if console.options.ascii_only else "█"))
+    """Print the result of ``pegel bench acks``, or of ``--find-rate``."""
+    is_search = report.setup["find_rate"]
+    (_show_search if is_search else _show_fixed_loads)(console, report)
     console.print(Text("\nWhat each mode risks", "bold"))
     risks = Table.grid(padding=(0, 2))
-    for mode, risk in _RISKS.items():
+    for mode, risk in RISKS.items():
         risks.add_row(f"acks={mode}", risk)
     console.print(risks)
     console.print(
         Text("`pegel bench failover --acks 0,1,all` kills a leader and counts the losses.")
     )
-    console.print(Text(f"\n{_method(report)} --details shows all figures."))
+    method = conditions(report)
+    if report.ok and all(row.verified for row in report.rows):
+        method += " Every acknowledged record was found in the log."
+    console.print(Text(f"\n{method} {'--json' if is_search else '--details'} shows all figures."))
     show_findings(console, report)
 
 
+def _show_fixed_loads(console: Console, report: Report) -> None:
+    setup = report.setup
+    _show_bars(
+        console,
+        f"Throughput in batches of {setup['batch_bytes'] / 1024:,.4g} KiB (more is better)",
+        list(_bars(report, "throughput", MEGABYTES, _rates)),
+    )
+    _show_bars(
+        console,
+        f"Latency at {listed(setup['rate'])} records a second (less is better; acks=0 has none)",
+        list(_bars(report, "latency", P50, _latencies)),
+    )
+
+
+def _show_search(console: Console, report: Report) -> None:
+    limit = report.setup["max_p99_ms"]
+    steps = [row for row in report.rows if row.workload == RATE_STEPS and "held" in row.figures]
+    curves: dict[str, dict[float, Row]] = {}
+    for row in steps:  # a later step at the same rate replaces the earlier one
+        name = _name(report, row, "rate")
+        curves.setdefault(name, {})[row.figures[OFFERED.name]] = row
+    for name, by_rate in curves.items():
+        bars = [_step_bar(row, limit) for _, row in sorted(by_rate.items())]
+        _show_bars(console, f"Latency against load, {name}", bars, _FULL_BAR_LIMITS * limit)
+    _show_bars(
+        console,
+        f"Highest rate with a p99 of at most {limit:g} {LIMITED_P99.unit} (more is better)",
+        list(_bars(report, HIGHEST_RATE, RECORDS, _highest)),
+    )
+    console.print(Text(limited_latency(report)))
+
+
+def _step_bar(row: Row, limit: float) -> _Bar:
+    p99 = row.figures.get(LIMITED_P99.name, 0.0)
+    words = f"p99 {LIMITED_P99.median([row]) or '?'}"
+    if not row.figures["held"]:
+        words += ", too slow" if p99 > limit else ", records pile up"
+    return _Bar(OFFERED.median([row]).rjust(len("100,000 records/s")), p99, words)
+
+
+def _name(report: Report, row: Row, *without: str) -> str:
+    return case_words(row.case, *without) + (f" {row.target}" if len(report.targets) > 1 else "")
+
+
 def _bars(
-    report: Report, workload: str, figure: str, describe: Callable[[Sequence[Row]], str]
+    report: Report, workload: str, figure: Figure, describe: Callable[[Sequence[Row]], str]
 ) -> Iterator[_Bar]:
-    for by_target in grouped([row for row in report.rows if row.workload == workload]).values():
-        for target, rows in by_target.items():
-            if summary := figure_summary(rows, figure):
-                whose = f" {target}" if len(report.targets) > 1 else ""
-                yield _Bar(f"acks={rows[0].case['acks']}{whose}", summary.median, describe(rows))
-
-
-def _median(rows: Sequence[Row], figure: str, kind: str) -> str:
-    summary = figure_summary(rows, figure)
-    at_least = "≥ " if any(figure in row.lower_bounds for row in rows) else ""
-    return at_least + number(summary.median, kind) if summary else "?"
+    rows = [row for row in report.rows if row.workload == workload]
+    same = [key for key in ("partitions", "mode") if len({r.case.get(key) for r in rows}) == 1]
+    for by_target in grouped(rows).values():
+        for rounds in by_target.values():
+            if summary := figure_summary(rounds, figure.name):
+                name = _name(report, rounds[0], *same).replace("open loop ", "")
+                yield _Bar(name, summary.median, describe(rounds))
 
 
 def _rates(rows: Sequence[Row]) -> str:
-    records = _median(rows, "records_per_s", "count")
-    return f"{_median(rows, 'mb_per_s', 'rate')} MB/s, {records} records/s"
+    return f"{MEGABYTES.median(rows)}, {RECORDS.median(rows)}"
 
 
 def _latencies(rows: Sequence[Row]) -> str:
-    return f"median {_median(rows, 'p50_ms', 'ms')} ms, p99 {_median(rows, 'p99_ms', 'ms')} ms"
+    return f"median {P50.median(rows)}, p99 {P99.median(rows)}"
 
 
-def _chart(bars: Sequence[_Bar], block: str) -> Table:
-    longest = max(bar.value for bar in bars) or 1.0
+def _highest(rows: Sequence[Row]) -> str:
+    return f"{RECORDS.median(rows)}, {MEGABYTES.median(rows)}"
+
+
+def _show_bars(console: Console, title: str, bars: Sequence[_Bar], full: float = 0.0) -> None:
+    """``full``: the value that fills a bar; by default the highest."""
+    if not bars:
+        return
+    full = full or max(bar.value for bar in bars) or 1.0
+    block = "#" if console.options.ascii_only else "█"
     chart = Table.grid(padding=(0, 2))
     chart.add_column(overflow="fold")
     chart.add_column(width=_BAR_WIDTH, style="cyan")
     chart.add_column(overflow="fold")
     for bar in bars:
-        blocks = max(1, round(_BAR_WIDTH * bar.value / longest))
+        blocks = max(bar.value > 0, round(_BAR_WIDTH * min(bar.value / full, 1.0)))
         chart.add_row(Text(bar.label), block * blocks, bar.words)
-    return chart
-
-
-def _method(report: Report) -> str:
-    setup = report.setup
-    text = f"Records of {setup['record_bytes']:,} bytes, replication factor {setup['replication']}."
-    if report.ok and all(row.verified for row in report.rows):
-        text += " Every acknowledged record was found in the log."
-    return text
+    console.print(Text(f"\n{title}", "bold"))
+    console.print(chart)

@@ -7,8 +7,9 @@ from collections.abc import Sequence
 from rich.console import Console
 from rich.text import Text
 
+from pegel_bench.cases import case_words
 from pegel_bench.goals import Against, Goal
-from pegel_bench.report.table import heading, number
+from pegel_bench.report.figures import figure_of, number
 from pegel_bench.result import Report
 from pegel_bench.verdict import GoalVerdict, judge
 from pegel_tools.cli.tables import show_table
@@ -21,12 +22,12 @@ def text(goal: Goal) -> str:
     """The goal in one line."""
     other = "the cluster given with --compare" if goal.against is Against.TARGET else _other(goal)
     whose = f" that of {other}" if other else ""
-    return f"{label(goal)}: {heading(goal.figure)} {_bound(goal)}{whose}"
+    return f"{label(goal)}: {_heading(goal)} {_bound(goal)}{whose}"
 
 
 def label(goal: Goal) -> str:
     """What is measured, in one line."""
-    case = ", ".join(f"{key} {value}" for key, value in goal.where.items() if key != _CONTEXT)
+    case = case_words(goal.where, _CONTEXT)
     row = str(goal.where.get(_CONTEXT, goal.workload))
     return f"{row}, {case}" if case else row
 
@@ -38,15 +39,14 @@ def lines(verdicts: Sequence[GoalVerdict]) -> list[list[str]]:
         goal, summary = verdict.goal, verdict.found
         cells = ["", "", ""]
         if summary is not None:
-            kind = "rate"
             cells = [
-                number(summary.median, kind),
-                f"{number(summary.low, kind)}-{number(summary.high, kind)}",
+                number(summary.median),
+                f"{number(summary.low)}-{number(summary.high)}",
                 str(summary.rounds),
             ]
         held = {True: "holds", False: "missed", None: "not measured"}[verdict.holds]
         other = _other(goal)
-        figure = heading(goal.figure) + (f", relative to {other}" if other else "")
+        figure = _heading(goal) + (f", relative to {other}" if other else "")
         found.append([label(goal), figure, _bound(goal), *cells, held])
     return found
 
@@ -56,7 +56,27 @@ def tally(verdicts: Sequence[GoalVerdict]) -> str:
     judged = [verdict.holds for verdict in verdicts if verdict.holds is not None]
     left = len(verdicts) - len(judged)
     sentence = f"{sum(judged)} of {len(judged)} goals hold"
-    return sentence + (f"; {left} were not measured (most need --compare)" if left else "")
+    if left:
+        sentence += f"; {left} were not measured"
+    if any(v.holds is None and v.goal.against is Against.TARGET for v in verdicts):
+        sentence += " (most need --compare)"
+    return sentence
+
+
+def misses(verdicts: Sequence[GoalVerdict]) -> list[str]:
+    """A sentence for each absolute goal that was not shown to hold."""
+    found = []
+    for verdict in verdicts:
+        goal = verdict.goal
+        figure = figure_of(goal.workload, goal.figure)
+        limit = f"{'at most' if goal.less else 'at least'} {goal.bound:,.10g} {figure.unit}"
+        what = f"{label(goal)}: {figure.title or 'the throughput'}"
+        if verdict.found is None:
+            found.append(f"{what} was not measured, but must be {limit}")
+        elif not verdict.holds:
+            value = f"{figure.number(verdict.found.median)} {figure.unit}"
+            found.append(f"{what} is {value}, but must be {limit}")
+    return found
 
 
 def show(console: Console, report: Report) -> None:
@@ -66,19 +86,25 @@ def show(console: Console, report: Report) -> None:
         return
     colours = {"holds": "green", "missed": "yellow"}
     numbers = {"goal", "median", "range", "rounds"}
+    console.print()
     show_table(
         console,
         HEADINGS,
         [[*line[:-1], Text(line[-1], colours.get(line[-1], "dim"))] for line in lines(verdicts)],
         title="goals: median of the rounds",
         right=[i for i, name in enumerate(HEADINGS) if name in numbers],
+        verdict=True,
     )
     console.print(tally(verdicts), highlight=False)
 
 
+def _heading(goal: Goal) -> str:
+    return figure_of(goal.workload, goal.figure).heading
+
+
 def _bound(goal: Goal) -> str:
     unit = "×" if goal.against is not Against.NOTHING else ""
-    return f"{'≤' if goal.less else '≥'} {goal.bound:,.5g}{unit}"
+    return f"{'≤' if goal.less else '≥'} {goal.bound:,.7g}{unit}"
 
 
 def _other(goal: Goal) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from pegel.metrics import Point, Reading
 from pegel_bench.report import declared as d
-from pegel_bench.report.table import COLUMNS
+from pegel_bench.report.figures import COLUMNS
 from pegel_bench.result import Row, figure_summary, grouped
 
 UNCHECKED, ALL_THERE, FAILED = 0, 1, 2

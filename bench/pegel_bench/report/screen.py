@@ -6,9 +6,11 @@ import time
 from typing import Any
 
 from rich.console import Console
+from rich.markup import escape
 from rich.status import Status
 
-from pegel_bench.result import Row
+from pegel_bench.report.figures import LIMITED_P99, RECORDS
+from pegel_bench.result import HIGHEST_RATE, RATE_STEPS, Row
 
 
 class Screen:
@@ -59,7 +61,13 @@ class Screen:
     def done(self, row: Row) -> None:
         f = row.figures
         parts = []
-        if "stable_s" in f:
+        if row.workload == HIGHEST_RATE:
+            parts.append(f"highest rate {RECORDS.median([row]) or 'unknown'}")
+        elif row.workload == RATE_STEPS:
+            parts.append(f"p99 {LIMITED_P99.median([row]) or 'unknown'}")
+            if "held" in f:
+                parts.append("holds" if f["held"] else "missed")
+        elif "stable_s" in f:
             parts.append(f"{f['moved']:.0f} partitions moved, stable after {f['stable_s']:.1f} s")
             parts.append(f"longest wait where none moved {f['pause_ms']:,.0f} ms")
         elif row.workload == "queue" and "records_per_s" in f:
@@ -71,7 +79,9 @@ class Screen:
             parts.append(f"{f['cpu_percent']:.0f} % of a processor, {f['resident_mb']:.0f} MB each")
             parts.append(f"p50 {f['p50_ms']:.2f} ms, p99 {f['p99_ms']:.2f} ms")
         elif "consumed_p50_ms" in f:
-            parts.append(f"p50 {f['consumed_p50_ms']:.2f} ms, p99 {f['consumed_p99_ms']:.2f} ms")
+            parts.append(
+                f"consumed p50 {f['consumed_p50_ms']:.2f} ms, p99 {f['consumed_p99_ms']:.2f} ms"
+            )
         elif row.workload in {"latency", "impaired"} and "p50_ms" in f:
             parts.append(f"p50 {f['p50_ms']:.2f} ms, p99 {f['p99_ms']:.2f} ms")
         elif "resident_mb" in f:
@@ -90,5 +100,5 @@ class Screen:
             parts.append("[bold red]records are missing from the log, or duplicated[/]")
         elif not row.ok:
             parts.append("[bold red]records did not arrive in time[/]")
-        text = f"  round {row.round}: {row.target}, {row.label}: {', '.join(parts)}"
+        text = f"  round {row.round}: {escape(row.target)}, {row.label}: {', '.join(parts)}"
         self.console.print(text, highlight=False, soft_wrap=True)

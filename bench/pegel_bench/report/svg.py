@@ -1,14 +1,24 @@
-"""Plots as inline SVG: grouped bars, curves, timelines. Colours come from the page's CSS."""
+"""Plots as inline SVG: grouped bars, curves, timelines. Colours come from the page's CSS.
+
+Curves and timelines are as narrow as a phone, so that their text stays legible on one.
+"""
 
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from html import escape
 
 WIDTH = 760
 _LEFT, _RIGHT, _TOP, _BOTTOM = 64, 16, 26, 44
+_NARROW, _NARROW_LEFT, _CURVES_HEIGHT = 400, 44, 250
+# A circle, a square and a triangle, which tell curves apart on paper without colours.
+_MARKERS = (
+    "m-3.5 0a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0-7 0",
+    "m-3.2-3.2h6.4v6.4h-6.4z",
+    "m0-4.5l4.3 7.5h-8.6z",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,11 +35,59 @@ class Bar:
 
 @dataclass(frozen=True, slots=True)
 class Curve:
-    """One line of a plot."""
+    """One line of a plot.
 
-    name: str
+    Attributes:
+        css: the classes that give it its colour and its dashes.
+        marker: the number of its points' shape.
+        marked: the points that get this shape, each with a description.
+    """
+
     points: Sequence[tuple[float, float]]
-    color: int
+    css: str
+    marker: int
+    marked: Sequence[tuple[float, float, str]]
+
+
+@dataclass(frozen=True, slots=True)
+class Axis:
+    """``share`` maps a value to its place between 0 and 1."""
+
+    title: str
+    ticks: Sequence[tuple[float, str]]
+    share: Callable[[float], float]
+
+
+def linear_axis(title: str, values: Sequence[float]) -> Axis:
+    ticks = _ticks(max(values) or 1.0)
+    return Axis(title, [(tick, _short(tick)) for tick in ticks], lambda value: value / ticks[-1])
+
+
+def logarithmic_axis(title: str, values: Sequence[float]) -> Axis:
+    """Ticks at 1, 2 and 5 of each power of ten, or only at the powers if there are many."""
+    positive = [value for value in values if value > 0] or [1.0]
+    least, most = min(positive), max(positive)
+    powers = range(math.floor(math.log10(least)) - 1, math.ceil(math.log10(most)) + 2)
+    factors = (1,) if most > 100 * least else (1, 2, 5)
+    marks = [factor * 10.0**power for power in powers for factor in factors]
+    low = max(mark for mark in marks if mark <= least)
+    high = min(mark for mark in marks if mark >= most and mark > low)
+    return Axis(
+        title,
+        [(mark, _short(mark)) for mark in marks if low <= mark <= high],
+        lambda value: math.log(max(value, low) / low) / math.log(high / low),
+    )
+
+
+def percentile_axis(title: str, values: Sequence[float]) -> Axis:
+    """Stretches the high percentiles: each further nine takes the same room."""
+
+    def nines(percentile: float) -> float:
+        return -math.log10(1 - min(percentile, 99.9999) / 100)
+
+    most = max(nines(max(values)), 1.0)
+    marks = [p for p in (50, 90, 99, 99.9, 99.99, 99.999) if nines(p) <= most + 1e-9]
+    return Axis(title, [(p, f"{p:g}") for p in marks], lambda p: nines(p) / most)
 
 
 def bars(
@@ -40,10 +98,10 @@ def bars(
     top = max((b.high for _, found in series for b in found if b is not None), default=1.0) or 1.0
     ticks = _ticks(top)
     scale = (height - _TOP - _BOTTOM) / ticks[-1]
-    out = _open(height)
+    out = _open(WIDTH, height)
     for tick in ticks:
         y = height - _BOTTOM - tick * scale
-        out.append(_grid(y) + _text(_LEFT - 8, y + 4, _short(tick), "end"))
+        out.append(_grid(y, _LEFT, WIDTH) + _text(_LEFT - 8, y + 4, _short(tick), "end"))
     out.append(_text(_LEFT - 8, 12, unit, "end", "dim"))
     slot = (WIDTH - _LEFT - _RIGHT) / max(len(groups), 1)
     thick = min(46.0, slot * 0.8 / max(len(series), 1))
@@ -71,143 +129,83 @@ def bars(
     return "".join(out) + "</svg>"
 
 
-def percentile_curves(curves: Sequence[Curve]) -> str:
-    """Milliseconds (logarithmic) by percentile, with the high percentiles stretched."""
-    height = 300
-    found = [c for c in curves if c.points]
-    if not found:
-        return ""
-    values = [v for c in found for _, v in c.points if v > 0]
-    low, high = 10 ** math.floor(math.log10(min(values))), 10 ** math.ceil(math.log10(max(values)))
-    high = max(high, low * 10)
-    nines = max(-math.log10(1 - min(p, 99.9999) / 100) for c in found for p, _ in c.points)
-    nines = max(nines, 1.0)
+def curves(lines: Sequence[Curve], x: Axis, y: Axis, limit: tuple[float, str] | None = None) -> str:
+    """Draw the lines; ``limit`` is the height of a horizontal line, and its label."""
+    right, bottom = _NARROW - _RIGHT, _CURVES_HEIGHT - _BOTTOM
 
-    def x_of(percentile: float) -> float:
-        share = -math.log10(1 - min(percentile, 99.9999) / 100) / nines
-        return _LEFT + share * (WIDTH - _LEFT - _RIGHT)
+    def x_of(value: float) -> float:
+        return _NARROW_LEFT + x.share(value) * (right - _NARROW_LEFT)
 
     def y_of(value: float) -> float:
-        share = math.log10(max(value, low) / low) / math.log10(high / low)
-        return height - _BOTTOM - share * (height - _TOP - _BOTTOM)
+        return bottom - y.share(value) * (bottom - _TOP)
 
-    out = _open(height)
-    decade = low
-    while decade <= high * 1.001:
-        out.append(_grid(y_of(decade)) + _text(_LEFT - 8, y_of(decade) + 4, _short(decade), "end"))
-        decade *= 10
-    out.append(_text(_LEFT - 8, 12, "ms", "end", "dim"))
-    for percentile in (50, 90, 99, 99.9, 99.99, 99.999):
-        if x_of(percentile) <= WIDTH - _RIGHT + 1:
-            x = x_of(percentile)
-            out.append(f'<path class="grid" d="M{x:.1f} {_TOP}V{height - _BOTTOM}"/>')
-            out.append(_text(x, height - _BOTTOM + 16, f"{percentile:g} %", "middle"))
-    out.append(
-        _text(
-            (WIDTH + _LEFT) / 2,
-            height - 6,
-            "share of requests that took at most so long",
-            "middle",
-            "dim",
-        )
+    out = _open(_NARROW, _CURVES_HEIGHT)
+    for value, label in y.ticks:
+        out.append(_grid(y_of(value), _NARROW_LEFT, _NARROW))
+        out.append(_text(_NARROW_LEFT - 7, y_of(value) + 4, label, "end"))
+    for value, label in x.ticks:
+        out.append(f'<path class="grid" d="M{x_of(value):.1f} {_TOP}V{bottom}"/>')
+        out.append(_text(x_of(value), bottom + 17, label, "middle"))
+    out.append(_text(8, 13, y.title, "start", "dim unit"))
+    out.append(_text((_NARROW_LEFT + right) / 2, _CURVES_HEIGHT - 7, x.title, "middle", "dim over"))
+    if limit:
+        out.append(f'<path class="limit" d="M{_NARROW_LEFT} {y_of(limit[0]):.1f}H{right}"/>')
+        out.append(_text(_NARROW_LEFT + 4, y_of(limit[0]) - 4, limit[1], "start"))
+    for line in lines:
+        path = " ".join(f"{x_of(a):.1f},{y_of(b):.1f}" for a, b in line.points)
+        out.append(f'<polyline class="{line.css}" points="{path}"/>')
+        out += [
+            f'<path class="point {line.css}" d="M{x_of(a):.1f} {y_of(b):.1f}'
+            f'{_MARKERS[line.marker % len(_MARKERS)]}"><title>{escape(text)}</title></path>'
+            for a, b, text in line.marked
+        ]
+    return "".join(out) + "</svg>"
+
+
+def key(css: str, marker: int) -> str:
+    """A short piece of a curve, for a legend."""
+    return (
+        f'<svg class="key" viewBox="0 0 30 10"><polyline class="{css}" points="0,5 30,5"/>'
+        f'<path class="point {css}" d="M15 5{_MARKERS[marker % len(_MARKERS)]}"/></svg>'
     )
-    for curve in found:
-        path = " ".join(f"{x_of(p):.1f},{y_of(v):.1f}" for p, v in curve.points)
-        out.append(
-            f'<polyline class="l{curve.color}" points="{path}">'
-            f"<title>{escape(curve.name)}</title></polyline>"
-        )
-    return "".join(out) + "</svg>"
-
-
-def growth(curves: Sequence[Curve], unit: str, over: str) -> str:
-    """Values by a growing quantity (logarithmic)."""
-    height = 260
-    points = [p for c in curves for p in c.points]
-    if not points:
-        return ""
-    lowest, highest = min(x for x, _ in points), max(x for x, _ in points)
-    span = math.log10(highest / lowest) or 1.0
-    ticks = _ticks(max(y for _, y in points) or 1.0)
-    scale = (height - _TOP - _BOTTOM) / ticks[-1]
-
-    def x_of(x: float) -> float:
-        return _LEFT + 20 + math.log10(x / lowest) / span * (WIDTH - _LEFT - _RIGHT - 60)
-
-    out = _open(height)
-    for tick in ticks:
-        y = height - _BOTTOM - tick * scale
-        out.append(_grid(y) + _text(_LEFT - 8, y + 4, _short(tick), "end"))
-    out.append(_text(_LEFT - 8, 12, unit, "end", "dim"))
-    for x in sorted({x for x, _ in points}):
-        out.append(_text(x_of(x), height - _BOTTOM + 16, f"{x:,.0f}", "middle"))
-    out.append(_text((WIDTH + _LEFT) / 2, height - 6, over, "middle", "dim"))
-    for curve in curves:
-        path = " ".join(
-            f"{x_of(x):.1f},{height - _BOTTOM - y * scale:.1f}" for x, y in curve.points
-        )
-        out.append(f'<polyline class="l{curve.color}" points="{path}"/>')
-        for x, y in curve.points:
-            out.append(
-                f'<circle class="c{curve.color}" cx="{x_of(x):.1f}" '
-                f'cy="{height - _BOTTOM - y * scale:.1f}" r="3.5">'
-                f"<title>{escape(curve.name)}, {x:,.0f}: {y:,.4g} {unit}</title></circle>"
-            )
-    return "".join(out) + "</svg>"
 
 
 def timeline(
-    lanes: Sequence[tuple[str, Sequence[float], Sequence[tuple[float, str]], int]],
+    series: Sequence[float], events: Sequence[tuple[float, str]], unit: str, css: str
 ) -> str:
-    """One lane for each observer: strokes for acknowledgements, flags for events.
-
-    Times are in milliseconds since the failure.
-    """
-    times = [t for _, series, events, _ in lanes for t in (*series, *(e for e, _ in events))]
-    if not times:
-        return ""
-    ends = [t for _, _, events, _ in lanes for t, _ in events]
-    start, end = -200.0, min(max(times), max(max(ends) * 1.25, 600.0))
-    # Each event of a lane gets a line of its own, because they may be only a millisecond apart.
-    flags = max(len(events) for _, _, events, _ in lanes)
-    strokes_at = 34 + 11 * flags
-    lane, top = strokes_at + 22, 8
-    height = top + lane * len(lanes) + 30
-    width = WIDTH - _RIGHT - _LEFT
+    """Strokes for acknowledgements, and flags for events; times are relative to the failure."""
+    last = max((at for at, _ in events), default=0.0)
+    end = max(last * 2.4, 100.0)  # leaves room for the last event's label
+    start = -end / 6
+    # Each event gets a line of its own, because they may be only a millisecond apart.
+    strokes_at = 10 + 13 * len(events)
+    height = strokes_at + 50
 
     def x_of(at: float) -> float:
-        return _LEFT + (at - start) / (end - start) * width
+        return _RIGHT + (at - start) / (end - start) * (_NARROW - 2 * _RIGHT)
 
-    out = _open(height)
-    step = _nice((end - start) / 8)
-    tick = math.ceil(start / step) * step
-    while tick <= end:
-        out.append(f'<path class="grid" d="M{x_of(tick):.1f} {top}V{height - 24}"/>')
-        out.append(_text(x_of(tick), height - 8, f"{tick:,.0f}", "middle"))
-        tick += step
-    out.append(_text(_LEFT - 34, height - 8, "ms", "end", "dim"))
-    for number, (name, series, events, color) in enumerate(lanes):
-        y = top + lane * number
-        out.append(_text(_LEFT + 4, y + 12, name, "start", "strong"))
-        strokes = "".join(
-            f"M{x_of(t):.1f} {y + strokes_at}v14" for t in series if start <= t <= end
-        )
-        out.append(f'<path class="s{color}" d="{strokes}"/>')
-        for i, (at, text) in enumerate(events):
-            x, row = x_of(at), y + 25 + 11 * i
-            out.append(f'<path class="flag" d="M{x:.1f} {y + strokes_at + 14}V{row - 6}"/>')
-            late = x > WIDTH - 120
-            where = (x - 3, "end") if late else (x + 3, "start")
-            out.append(_text(where[0], row, f"{text} {at:,.0f}", where[1], "flagtext"))
+    out = _open(_NARROW, height)
+    step = _nice((end - start) / 6)
+    for number in range(math.ceil(start / step), math.floor(end / step) + 1):
+        x = x_of(number * step)
+        out.append(f'<path class="grid" d="M{x:.1f} {strokes_at - 4}v22"/>')
+        out.append(_text(x, strokes_at + 30, f"{number * step:,.0f}", "middle"))
+    out.append(_text(_NARROW - 2, height - 5, unit, "end", "dim unit"))
+    strokes = "".join(f"M{x_of(t):.1f} {strokes_at}v14" for t in series if start <= t <= end)
+    out.append(f'<path class="strokes {css}" d="{strokes}"/>')
+    for i, (at, text) in enumerate(events):
+        x, row = x_of(at), 13 + 13 * i
+        out.append(f'<path class="flag" d="M{x:.1f} {strokes_at + 14}V{row - 8}"/>')
+        out.append(_text(x + 3, row, f"{text} {at:,.0f}", "start"))
     return "".join(out) + "</svg>"
 
 
-def _open(height: float) -> list[str]:
-    return [f'<svg viewBox="0 0 {WIDTH} {height:.0f}" role="img">']
+def _open(width: int, height: float) -> list[str]:
+    return [f'<svg viewBox="0 0 {width} {height:.0f}" role="img">']
 
 
-def _grid(y: float) -> str:
-    return f'<path class="grid" d="M{_LEFT} {y:.1f}H{WIDTH - _RIGHT}"/>'
+def _grid(y: float, left: int, width: int) -> str:
+    return f'<path class="grid" d="M{left} {y:.1f}H{width - _RIGHT}"/>'
 
 
 def _text(x: float, y: float, text: str, anchor: str, kind: str = "") -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from pegel_bench.bench import Bench
@@ -10,8 +11,8 @@ from pegel_bench.workloads.latency import latency
 from pegel_bench.workloads.throughput import ACKS, throughput
 
 
-def acks(bench: Bench, spec: LoadSpec, rate: float) -> None:
-    """Rows of both workloads; ``rate`` is in records per second. Raises PegelError."""
+def acks(bench: Bench, spec: LoadSpec, rates: Sequence[float]) -> None:
+    """Rows of both workloads; ``rates`` are in records per second. Raises PegelError."""
     throughput(bench, spec, list(ACKS), [spec.partitions], ["raw"])
-    single_records = replace(spec, batch_records=1, rate=rate)
-    latency(bench, single_records, ["open"], ["1", "all"], ["raw"])
+    for rate in rates:
+        latency(bench, replace(spec, batch_records=1, rate=rate), ["open"], ["1", "all"], ["raw"])

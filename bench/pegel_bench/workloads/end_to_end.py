@@ -14,7 +14,7 @@ def end_to_end(bench: Bench, spec: LoadSpec, acks: Sequence[str], drivers: Seque
     """A row for each driver and acknowledgement mode. Raises PegelError."""
     for target in bench.targets:
         first = replace(spec, kind="produce", driver="raw", bootstrap=target.bootstrap, records=0)
-        bench.warm(target, first)
+        bench.warm(target, replace(first, payload_file=""))
     rate = f"{spec.rate:,.10g}/s" if spec.rate else "unlimited"
     for driver in drivers:
         for mode in acks:

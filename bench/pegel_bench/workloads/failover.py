@@ -191,6 +191,8 @@ def longest_gap(
     its gap counts up to ``end``, when it stopped asking.
     """
     times = sorted(t for t, _ in series) or [at]
+    if times[0] > at:  # the observer's first acknowledgement came after the failure
+        times.insert(0, at)
     if times[-1] < end:
         times.append(end)
     gaps = [(a, b) for a, b in itertools.pairwise(times) if b >= at and a <= begins_until]

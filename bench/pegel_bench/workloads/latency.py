@@ -17,12 +17,17 @@ def latency(
     acks: Sequence[str],
     drivers: Sequence[str],
 ) -> None:
-    """A row for each driver, mode and acknowledgement mode. Raises PegelError."""
+    """A row for each driver, mode and acknowledgement mode. Raises PegelError.
+
+    acks=0 has no acknowledgement, so only an open loop measures it, with a consumer. The other
+    modes then get a consumer too, so that they can be compared.
+    """
     for target in bench.targets:
         bench.warm(target, replace(spec, driver="raw", acks=-1, bootstrap=target.bootstrap))
     for driver in drivers:
         for mode in modes:
-            for ack in acks:
+            kind = "end-to-end" if mode == "open" and "0" in acks else spec.kind
+            for ack in (ack for ack in acks if ack != "0" or mode == "open"):
                 case: dict[str, object] = {"mode": _text(mode, spec), "acks": ack}
                 if len(drivers) > 1:
                     case["client"] = driver
@@ -34,6 +39,7 @@ def latency(
                     with bench.topic(target, partitions) as topic:
                         one = replace(
                             spec,
+                            kind=kind,
                             bootstrap=target.bootstrap,
                             topic=topic,
                             partitions=partitions,

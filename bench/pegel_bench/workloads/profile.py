@@ -15,6 +15,7 @@ from pegel.errors import PegelError
 from pegel.testing import LocalCluster
 from pegel_bench.fleet import Interrupt, run_workers
 from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.values import Values
 from pegel_bench.load.wire import prepare
 from pegel_bench.processes import total_cpu_seconds
 from pegel_bench.sampled import FILE, THREADS
@@ -136,15 +137,7 @@ def profile(acks: Sequence[str], load: LoadSpec, say: Callable[[str], None]) -> 
 
 
 def _least(load: LoadSpec, cluster: LocalCluster) -> tuple[float, float]:
-    request = prepare(
-        "profile",
-        0,
-        acks=-1,
-        records=load.batch_records,
-        record_bytes=load.record_bytes,
-        compression=load.compression,
-        seed=load.seed,
-    )[0]
+    request = prepare(replace(load, topic="profile", acks=-1), 0, Values(load))[0]
     return bare(sum(map(len, request.frame(0))), str(cluster.data_dir))
 
 

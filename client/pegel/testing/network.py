@@ -10,7 +10,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import re
+import selectors
 import threading
+import time
 from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeVar
@@ -24,6 +26,8 @@ KINDS: tuple[Kind, ...] = ("client", "controller")
 OUTSIDE = 0
 
 _CHUNK = 64 * 1024
+# Chunks that a delayed connection has in transit in one direction, before its sender has to wait.
+_IN_TRANSIT_MAX = 1024
 _WATCH_INTERVAL = 0.02
 _HEAD_BYTES = 14  # a Kafka request up to the length of its client id
 _BROKER_NAME = re.compile(rb"broker-(\d+)-")
@@ -52,10 +56,14 @@ class FaultyNetwork:
     Nodes are identified by their ids; everybody else is ``OUTSIDE``. A rule applies to packets
     *from* a source *to* a target, for one kind of listener: ``cut(1, 2)`` stops everything that 1
     sends to 2, both its requests and its responses to requests from 2.
+
+    Args:
+        selector: for the proxies' event loop. With Linux's default, a delay may be up to a
+            millisecond longer than requested.
     """
 
-    def __init__(self) -> None:
-        self._loop = asyncio.SelectorEventLoop()  # uvloop crashes when the process exits
+    def __init__(self, selector: selectors.BaseSelector | None = None) -> None:
+        self._loop = asyncio.SelectorEventLoop(selector)  # uvloop crashes when the process exits
         self._thread = threading.Thread(
             target=self._loop.run_forever, name="faulty-network", daemon=True
         )
@@ -108,7 +116,7 @@ class FaultyNetwork:
     def delay(
         self, source: int, target: int, seconds: float, kinds: Iterable[Kind] = KINDS
     ) -> None:
-        """Delay each chunk from ``source`` to ``target`` by this much."""
+        """Delay all data from ``source`` to ``target`` by this much, as a long cable would."""
 
         def do() -> None:
             for kind in kinds:
@@ -257,16 +265,56 @@ class FaultyNetwork:
         reader: asyncio.StreamReader,
         writer: asyncio.StreamWriter,
     ) -> None:
+        """Forward one direction, until its end has been delivered."""
         while True:
             data = await reader.read(_CHUNK)
-            delay = self._delays.get(way, 0.0)
-            if delay:
-                await asyncio.sleep(delay)
-            await self._flow(way)  # the end of a stream is held back too
-            if not data:
+            if self._delays.get(way):
+                await self._pump_delayed(way, reader, writer, data)
                 return
+            if not await self._deliver(way, data, writer):
+                return
+
+    async def _pump_delayed(
+        self,
+        way: tuple[int, int, Kind],
+        reader: asyncio.StreamReader,
+        writer: asyncio.StreamWriter,
+        first: bytes,
+    ) -> None:
+        """Keep reading while earlier chunks are in transit, so that delays do not add up."""
+        in_transit: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(_IN_TRANSIT_MAX)
+
+        async def receive(data: bytes) -> None:
+            while True:
+                await in_transit.put((time.monotonic() + self._delays.get(way, 0.0), data))
+                if not data:
+                    return
+                try:
+                    data = await reader.read(_CHUNK)
+                except OSError:  # a reset must not overtake the data before it
+                    data = b""
+
+        receiving = asyncio.ensure_future(receive(first))
+        try:
+            while True:
+                due, data = await in_transit.get()
+                # After ``heal``, the rest of the connection passes here without a delay.
+                if (wait := due - time.monotonic()) > 0:
+                    await asyncio.sleep(wait)
+                if not await self._deliver(way, data, writer):
+                    return
+        finally:
+            await end_tasks([receiving])
+
+    async def _deliver(
+        self, way: tuple[int, int, Kind], data: bytes, writer: asyncio.StreamWriter
+    ) -> bool:
+        """Write a chunk once its direction is open. Returns False at the end of the stream."""
+        await self._flow(way)  # the end of a stream is held back too
+        if data:
             writer.write(data)
             await writer.drain()
+        return bool(data)
 
     async def _flow(self, way: tuple[int, int, Kind]) -> None:
         gate = self._ways.get(way)

@@ -29,6 +29,11 @@ class ProxiedCluster(LocalCluster):
 
     Clients also connect through the proxies and are ``OUTSIDE`` in the rules. The nodes' HTTP
     listeners are reached directly, so they show what an isolated node believes.
+
+    Args:
+        direct_clients: clients bypass the proxies. The brokers then have a second listener, through
+            which they reach each other.
+        network: the proxies to use, which are closed with the cluster.
     """
 
     def __init__(
@@ -41,11 +46,14 @@ class ProxiedCluster(LocalCluster):
         tls: bool = False,
         sasl: bool = False,
         log_format: str = "text",
+        direct_clients: bool = False,
+        network: FaultyNetwork | None = None,
     ) -> None:
         super().__init__(brokers, data_dir, settings, log_format=log_format)
         self._tls = tls
         self._users = self._first_user() if sasl else ""
-        self.network = FaultyNetwork()
+        self.network = network or FaultyNetwork()
+        self._direct_clients = direct_clients
         self._racks = racks
         self._settings = dict(settings or {})
         self._count = brokers
@@ -58,7 +66,7 @@ class ProxiedCluster(LocalCluster):
         """
         began = time.monotonic()
         ids = range(1, self._count + 1)
-        ports = iter(self._ports.find(self._count * 4 + self._count * (self._count - 1)))
+        ports = iter(self._ports.find(self._count * (self._count + 3 + self._direct_clients)))
         real = {i: (next(ports), next(ports), next(ports)) for i in ids}  # client, controller, HTTP
         advertised = {i: next(ports) for i in ids}
         if self._tls:
@@ -76,6 +84,7 @@ class ProxiedCluster(LocalCluster):
         cluster_id = base64.urlsafe_b64encode(os.urandom(16)).decode().rstrip("=")
         for i in ids:
             self.network.door(advertised[i], i, "client", (HOST, real[i][0]))
+            direct = next(ports) if self._direct_clients else None
             controllers = {i: real[i][1]}
             for other in ids:
                 if other != i:
@@ -97,14 +106,16 @@ class ProxiedCluster(LocalCluster):
                 **({"broker.rack": self._racks[i - 1]} if self._racks else {}),
                 **(self._encryption(directory) if self._tls else {}),
                 **({"sasl.bootstrap.users.file": self._users} if self._users else {}),
-                **self._settings,
             }
+            if direct:
+                lines |= self._two_listeners(protocol, direct, real[i][0], advertised[i])
+            lines |= self._settings
             text = "".join(f"{key}={value}\n" for key, value in lines.items())
             (directory / "server.properties").write_text(text)
             self.nodes[i] = NodeProcess(
                 i,
                 -1,
-                f"{HOST}:{advertised[i]}",
+                f"{HOST}:{direct or advertised[i]}",
                 f"{HOST}:{real[i][1]}",
                 f"{HOST}:{real[i][2]}",
                 directory,
@@ -117,6 +128,17 @@ class ProxiedCluster(LocalCluster):
             self.stop()
             raise
         self.ready_seconds = time.monotonic() - began
+
+    def _two_listeners(self, protocol: str, direct: int, real: int, proxy: int) -> dict[str, str]:
+        """Settings with which clients use the port ``direct``, and brokers the port ``proxy``."""
+        for_clients = f"{protocol}://{HOST}:{direct}"
+        protocols = f"BROKERS:{protocol},{protocol}:{protocol}"
+        return {
+            "listeners": f"{for_clients},BROKERS://{HOST}:{real}",
+            "advertised.listeners": f"{for_clients},BROKERS://{HOST}:{proxy}",
+            "inter.broker.listener.name": "BROKERS",
+            "listener.security.protocol.map": protocols + ",CONTROLLER:SSL" * self._tls,
+        }
 
     def _first_user(self) -> str:
         """Create the file with the initial user, to whom ``credentials`` belong."""

@@ -32,8 +32,7 @@ def distant(target: Target, node_id: int, round_trip: float) -> Iterator[None]:
     with Ports() as ports, contextlib.closing(FaultyNetwork()) as network:
         (port,) = ports.find(1)
         network.door(port, node_id, "client", parse_bootstrap(node.client)[0], source=OUTSIDE)
-        # The proxy waits once for each chunk, which would limit the bandwidth of large responses.
-        # Requests are small, so they get the whole delay.
+        # Requests get the whole delay: they are small, and the proxy has to store what it delays.
         network.delay(OUTSIDE, node_id, round_trip)
         target.cluster.terminate(node_id)
         kept = [x for x in properties.read_text().splitlines() if not x.startswith(_SETTING)]

@@ -219,3 +219,12 @@ def test_delays(network: FaultyNetwork, echo: tuple[Echo, int]) -> None:
         connection.sendall(b"slow")
         assert _hear(connection) == b"slow"
         assert time.monotonic() - began >= QUIET  # later at will, never sooner
+
+
+def test_a_delayed_connection_keeps_reading(network: FaultyNetwork, echo: tuple[Echo, int]) -> None:
+    """A proxy that waited for each chunk in turn would hold the sender up for hours."""
+    with _connect(_controller_door(network, echo[1])) as connection:
+        network.delay(1, 2, 3600.0)
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 65536)
+        connection.sendall(bytes(12_000_000))
+        assert _hear(connection, QUIET) is None

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dev.dashboards import shop
 from dev.dashboards.scenario import OFFSETS_PARTITIONS, Played
 from dev.support.prometheus import alert_rules
-from pegel_bench.report.table import COLUMNS
+from pegel_bench.report.figures import COLUMNS
 from tests.grafana.drawn.expectations import (
     ANY,
     FINE,

@@ -58,9 +58,9 @@ def test_the_tables_of_each_benchmark_fit_80_columns(workload):
     report = Report(command="", environment={}, setup={}, targets={}, rows=rows)
     text = "\n".join(_lines(lambda console: table.show(console, report)))
     assert "…" not in text
-    assert text.count("1,234,567") == sum(
-        2 if kind == "count" else 6 for _, _, kind, _ in table.COLUMNS[workload]
-    )
+    assert text.count("1,234,567") == sum(2 if f.is_whole else 6 for f in table.COLUMNS[workload])
+    of_rows = [line for line in text.splitlines() if "1,234,567" in line]
+    assert all(line.rstrip().endswith(" -") for line in of_rows)  # the verdict
 
 
 def test_each_part_names_the_partition(capsys, monkeypatch):

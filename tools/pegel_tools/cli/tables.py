@@ -40,19 +40,21 @@ def show_table(
     title: str = "",
     right: Collection[int] = (),
     keys: int = 1,
+    verdict: bool = False,
 ) -> None:
     """Print a table. Strings are plain text; use ``Text`` for colours.
 
     Args:
         right: the indexes of the columns with numbers, which are aligned right and never wrap.
         keys: how many of the first columns name a row.
+        verdict: the last column judges the whole row, so each part repeats it too.
     """
     lines = [[Text(cell) if isinstance(cell, str) else cell for cell in row] for row in rows]
     widths = [
         _measure(heading, [line[i].plain for line in lines], is_number=i in right)
         for i, heading in enumerate(headings)
     ]
-    for number, part in enumerate(_parts(widths, keys, console.width)):
+    for number, part in enumerate(_parts(widths, keys, console.width, verdict=verdict)):
         table = Table(
             title=Text(title, "table.title") if title and not number else None,
             title_justify="left",
@@ -91,15 +93,16 @@ def _total(widths: Sequence[int]) -> int:
     return sum(widths) + _BETWEEN_COLUMNS * (len(widths) - 1) + _MARGINS
 
 
-def _parts(widths: Sequence[_Width], keys: int, room: int) -> list[list[int]]:
+def _parts(widths: Sequence[_Width], keys: int, room: int, *, verdict: bool) -> list[list[int]]:
     """The indexes of the columns of each part."""
     parts = [list(range(keys))]
-    for i in range(keys, len(widths)):
-        is_full = _total([widths[column].least for column in (*parts[-1], i)]) > room
+    last = [len(widths) - 1] if verdict else []
+    for i in range(keys, len(widths) - len(last)):
+        is_full = _total([widths[column].least for column in (*parts[-1], i, *last)]) > room
         if is_full and len(parts[-1]) > keys:
             parts.append(list(range(keys)))
         parts[-1].append(i)
-    return parts
+    return [part + last for part in parts]
 
 
 def _share(widths: Sequence[_Width], room: int) -> list[int]:

@@ -1,0 +1,161 @@
+"""Lists, payloads, limits and the delay, as options of the commands."""
+
+import json
+import random
+
+import pytest
+from click.testing import CliRunner
+
+from dev.support.fake_broker import FakeCluster
+from pegel_bench.cli import bench as command
+from pegel_bench.limits import Limits
+from pegel_bench.load import budget
+from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.values import Values
+from pegel_bench.notes import merged
+from pegel_bench.report.goals import misses
+from pegel_bench.result import Row
+from pegel_bench.verdict import judge
+from tests.bench.reports import report
+from tests.bench.running import bench, finished, rows_of
+
+SHORT = ("--seconds", "0.2", "--warm-up", "0", "--partitions", "1")
+
+
+@pytest.mark.parametrize(
+    ("arguments", "said"),
+    [
+        ("--find-rate", "needs a limit, such as --max-p99-ms 50"),
+        ("--find-rate --max-p99-ms 50ms --rate 1,2", "chooses the rates itself"),
+        ("--max-p99-ms 1s", "'1s' is not a valid number of ms"),
+        ("--rate 10,000", "write 10000, not 10,000"),
+        ("--rate 5,nan", "is not a number"),
+        ("--record-bytes 100,", "is not a valid integer"),
+        ("--delay-ms 10 -b 127.0.0.1:1", "is for brokers that are started here"),
+        ("--delay-ms 10 --compare kafka", "would delay only Pegel's brokers"),
+        ("--delay-ms 10 --brokers 1", "needs at least two"),
+        ("latency --acks 0 --mode one", "--acks 0 needs --mode open"),
+        ("latency --acks 0 --client pegel", "pegel bench end-to-end"),
+        ("throughput --payload json --record-bytes 10", "of at least 100"),
+        (f"throughput --payload json --payload-file {__file__}", "either --payload or"),
+        (f"throughput --record-bytes 5 --payload-file {__file__}", "either --payload-file or"),
+    ],
+    ids=lambda text: text.replace(__file__, "FILE"),
+)
+def test_mistakes_are_explained_before_anything_starts(arguments, said):
+    result = CliRunner().invoke(command, arguments.split())
+    assert result.exit_code == 2
+    assert said in " ".join(result.output.split())
+
+
+def test_lines_of_any_length_fit_the_batch_and_the_budget(tmp_path):
+    lines = [b"a" * 10] * 9 + [b"b" * 910]
+    (tmp_path / "lines").write_bytes(b"\n".join(lines))
+    spec = LoadSpec(
+        bootstrap="",
+        topic="",
+        payload_file=str(tmp_path / "lines"),
+        batch_records=5,
+        longest_value_bytes=910,
+    )
+    values, rng = Values(spec), random.Random(0)
+    batches = [values.batch(rng, 5) for _ in range(200)]
+    assert {value for batch in batches for value in batch} == set(lines)
+    assert all(len(batch) == 1 or 0 < sum(map(len, batch)) <= 500 for batch in batches)
+    assert budget.fitted(spec, 100_000).allowed_records / 5 * 910 <= 100_000
+
+
+def _row(workload, acks, **figures):
+    return Row(target="pegel", workload=workload, case={"acks": acks}, figures=figures)
+
+
+def test_each_limit_applies_to_the_rows_that_measure_it():
+    found = report(
+        _row("throughput", "1", mb_per_s=30.0, p99_ms=900.0),
+        _row("throughput", "all", mb_per_s=19.0, p99_ms=900.0),
+        _row("latency", "0", mb_per_s=0.1, consumed_p99_ms=51.0),
+        _row("latency", "1", mb_per_s=0.1, p99_ms=50.0, consumed_p99_ms=51.0),
+        _row("latency", "all"),
+    )
+    found.goals = Limits(max_p99_ms=50, min_mb_per_s=20).goals(found)
+    assert misses(judge(found)) == [
+        "throughput, acks=all: the throughput is 19.0 MB/s, but must be at least 20 MB/s",
+        "latency, acks=0: consumed p99 is 51.0 ms, but must be at most 50 ms",
+        "latency, acks=all: p99 was not measured, but must be at most 50 ms",
+    ]
+
+
+def test_a_note_that_holds_for_several_rows_appears_once():
+    late = "up to {} ms late (99th percentile)"
+    notes = [("a", late.format("1,200")), ("b", late.format("9.5")), ("c", late.format("30"))]
+    notes += [
+        ("a", "with acks=0, expected"),
+        ("b", "with acks=1, expected"),
+        ("a", "x"),
+        ("c", "x"),
+    ]
+    assert merged(notes, 3) == [
+        "all rows: up to 9.5 to 1,200 ms late (99th percentile)",
+        "a: with acks=0, expected",
+        "b: with acks=1, expected",
+        "a; c: x",
+    ]
+
+
+def test_a_single_note_stays_as_it_is():
+    rng = random.Random(2)
+    for _ in range(500):
+        note = "".join(rng.choices("019,. ()a=", k=rng.randrange(12)))
+        assert merged([("a", note)], 2) == [f"a: {note}"]
+
+
+@pytest.mark.ci
+@pytest.mark.process
+async def test_sizes_and_rates_of_all_modes_share_one_table_and_a_missed_limit_exits_with_3():
+    async with FakeCluster() as cluster:
+        lists = ("--acks", "0,all", "--rate", "50,100", "--record-bytes", "10,20")
+        arguments = ("-b", cluster.bootstrap, *SHORT, "--json", "--min-records-per-s", "1e9")
+        code, out, err = await finished(await bench("latency", *lists, *arguments))
+    assert code == 3, err
+    assert err.count("but must be at least 1,000,000,000 records/s") == 8
+    document = json.loads(out)
+    assert document["ok"]
+    assert [list(row["case"].values()) for row in document["rows"]] == [
+        [size, f"open loop {rate}/s", acks]
+        for size in (10, 20)
+        for rate in (50, 100)
+        for acks in ("0", "all")
+    ]
+    for row in document["rows"]:
+        figures = row["figures"]
+        assert row["verified"]
+        assert "consumed_p99_ms" in figures
+        size = 1e6 * figures["mb_per_s"] / figures["records_per_s"]
+        assert size == pytest.approx(row["case"]["record bytes"])
+
+
+@pytest.mark.ci
+@pytest.mark.process
+async def test_throughput_writes_the_users_lines_and_a_limit_that_holds_exits_with_0(tmp_path):
+    (tmp_path / "lines").write_text("seven b\n")
+    async with FakeCluster() as cluster:
+        load = ("--payload-file", str(tmp_path / "lines"), "--client", "raw,pegel", "--acks", "1")
+        arguments = ("-b", cluster.bootstrap, *SHORT, "--batch-bytes", "500", "--json")
+        limit = ("--min-mb-per-s", "1e-9")
+        code, out, err = await finished(await bench("throughput", *load, *arguments, *limit))
+    assert code == 0, err
+    document = json.loads(out)
+    assert [goal["holds"] for goal in document["goals"]] == [True, True]
+    assert document["setup"]["record_bytes"] == 7
+    for row in document["rows"]:
+        assert 1e6 * row["figures"]["mb_per_s"] / row["figures"]["records_per_s"] == pytest.approx(
+            7
+        )
+
+
+@pytest.mark.ci
+@pytest.mark.process
+def test_with_a_delay_no_record_is_acknowledged_by_all_before_a_round_trip():
+    (row,) = rows_of("latency", "--delay-ms", "25", "--acks", "all", "--mode", "open", *SHORT)
+    assert row["verified"]
+    assert row["curve"][0][1] >= 50  # later at will, never sooner
