@@ -46,6 +46,8 @@ def _wrong(words: list[str]) -> str:
         if word == "--":  # the rest is another program's
             return ""
         if word.startswith("--"):
+            if isinstance(command, click.Group) and command.name == "bench":
+                command = command.commands["acks"]  # which runs if no command is named
             if (
                 not any(word in p.opts + p.secondary_opts for p in command.params)
                 and word != "--help"
