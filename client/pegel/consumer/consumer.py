@@ -45,6 +45,7 @@ from pegel.errors import (
     RequestTimeoutError,
 )
 from pegel.metrics import clients
+from pegel.runtime.arguments import check_time_left
 from pegel.runtime.deprecation import deprecated_plumbing
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
@@ -293,6 +294,7 @@ class Consumer(Generic[K, V]):
             PegelError: what has been processed could not be committed. If the reason is a
                 rebalance, or another exception is propagating, that is only logged.
         """
+        check_time_left("timeout", timeout)
         if self._closed:
             if self._closing is not None and self._closing is not asyncio.current_task():
                 # The client's connections have to outlast it.

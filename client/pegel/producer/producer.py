@@ -64,6 +64,7 @@ from pegel.producer.sender import Sender
 from pegel.producer.serializers import Serializers
 from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
+from pegel.runtime.arguments import check_time_left
 from pegel.runtime.caller import if_timed_out
 from pegel.runtime.deprecation import deprecated, deprecated_plumbing
 from pegel.runtime.plurals import span
@@ -657,6 +658,7 @@ class Producer(Generic[K, V]):
         Raises:
             PegelError: as ``flush``. If another exception is propagating, this one is only logged.
         """
+        check_time_left("timeout", timeout)
         if not self._closed:
             with closing("the producer", timeout):
                 await self._close(with_client=False)

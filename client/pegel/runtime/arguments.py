@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from numbers import Real
 
 
 def check_text(name: str, value: object) -> None:
@@ -18,6 +19,12 @@ def check_number(name: str, value: object, *, least: float = 0, most: float = ma
     if not least <= value <= most:
         limit = f"{least:g} or more" if most == math.inf else f"{least:g} to {most:.0f}"
         raise ValueError(f"{name} must be {limit}, not {value!r}")
+
+
+def check_time_left(name: str, value: object) -> None:
+    """Raise TypeError unless ``value`` is None or a number; it is negative after a deadline."""
+    if value is not None and not isinstance(value, Real):
+        raise _other_type(name, "a number", value)
 
 
 def check_whole(name: str, value: object, *, least: int | None = 0) -> None:

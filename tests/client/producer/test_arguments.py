@@ -157,3 +157,15 @@ async def test_whole_numbers_may_be_given_as_floats() -> None:
     async with connected() as (cluster, client), client.producer(**options) as producer:
         await producer.send("t", b"value")
         assert cluster.topics["t"].partitions[0].values() == [b"value"]
+
+
+async def test_a_timeout_that_is_no_number_closes_nothing() -> None:
+    async with connected() as (_, client):
+        producer = client.producer()
+        consumer = client.consumer("t", offset_reset="earliest")
+        for closable in (producer, consumer):
+            with pytest.raises(TypeError, match="timeout must be a number, not str: '5'"):
+                await closable.close(timeout="5")
+        await producer.send("t", b"still open")
+        assert (await anext(consumer)).value == b"still open"
+        await producer.close(timeout=-1)  # what is left of a deadline that has passed
