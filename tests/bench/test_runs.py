@@ -428,7 +428,7 @@ async def test_two_targets_alternate_and_the_files_contain_every_round(tmp_path:
         (document["environment"]["system"], platform.python_version())
     }
     page = (tmp_path / "a.html").read_text()
-    assert "<svg" in page
+    assert page.count('<div class="bar acks-') == 6  # both targets: 2 throughputs, 1 latency
     assert "http" not in page.replace("http://www.w3.org", "")
     assert "<script" not in page
 
