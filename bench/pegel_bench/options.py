@@ -15,7 +15,7 @@ from click.core import ParameterSource
 from pegel.runtime.parsing.ack_modes import parse_acks
 from pegel_tools.cli.login import login_options, with_options
 from pegel_tools.cli.options import tls_options
-from pegel_tools.cli.value_types import SECONDS, Number
+from pegel_tools.cli.value_types import SECONDS, Number, WholeNumber
 
 F = TypeVar("F", bound=Callable[..., object])
 DRIVERS = ("raw", "pegel", "librdkafka")
@@ -58,6 +58,15 @@ class ListOf(click.ParamType):  # type: ignore[type-arg]
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         parts = [part.strip() for part in str(value).split(",")]
+        try:
+            for part in parts:
+                float(part)
+        except ValueError:
+            self.fail(
+                f"{value!r} is not a plain number such as 1000, or a list such as 100,1000",
+                param,
+                ctx,
+            )
         if any(re.fullmatch("0[0-9]{2}", part) for part in parts):
             self.fail(
                 f"commas separate the values: write {''.join(parts)}, not {value}", param, ctx
@@ -191,7 +200,7 @@ def load_options(
     *, record_bytes: int, seconds: float = 3.0, sizes: bool = False
 ) -> Callable[[F], F]:
     """Options of subcommands that generate load. ``sizes``: --record-bytes takes a list."""
-    size = click.IntRange(1, 16_000_000)
+    size = WholeNumber(1, 16_000_000)
     options = [
         click.option(
             "--seconds",

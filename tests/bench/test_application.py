@@ -59,7 +59,7 @@ def test_reading_again_after_a_rebalance_is_no_duplicate():
         ("--budget 1GB", "number of megabytes"),
         ("--members 2", "--members needs --groups"),
         ("--groups 1 --members 4", "each member needs a partition"),
-        ("--payload-file /dev/null", "one value in each line"),
+        ("--payload-file /dev/null", "must be a regular file"),
     ],
 )
 def test_options_that_would_be_ignored_are_refused(arguments, message):

@@ -30,7 +30,12 @@ SHORT = ("--seconds", "0.2", "--warm-up", "0", "--partitions", "1")
         ("--max-p99-ms 1s", "'1s' is not a valid number of ms"),
         ("--rate 10,000", "write 10000, not 10,000"),
         ("--rate 5,nan", "is not a number"),
-        ("--record-bytes 100,", "is not a valid integer"),
+        ("--record-bytes 100, 1000", "'100,' is not a plain number such as 1000, or a list"),
+        ("--rate 1k", "'1k' is not a plain number such as 1000"),
+        ("--record-bytes 1.5", "'1.5' is not a whole number"),
+        ("--min-records-per-s 10k", "'10k' is not a valid number of records/s"),
+        ("--delay-ms 10 --replication 1", "needs --replication 2 or more"),
+        ("latency --mode one --rate 100,200", "a list of rates needs --mode open"),
         ("--delay-ms 10 -b 127.0.0.1:1", "is for brokers that are started here"),
         ("--delay-ms 10 --compare kafka", "would delay only Pegel's brokers"),
         ("--delay-ms 10 --brokers 1", "needs at least two"),
@@ -46,6 +51,13 @@ def test_mistakes_are_explained_before_anything_starts(arguments, said):
     result = CliRunner().invoke(command, arguments.split())
     assert result.exit_code == 2
     assert said in " ".join(result.output.split())
+
+
+def test_a_payload_file_of_blank_lines_is_called_empty(tmp_path):
+    (tmp_path / "lines").write_bytes(b"\r\n \r\n")
+    result = CliRunner().invoke(command, ["throughput", "--payload-file", str(tmp_path / "lines")])
+    assert result.exit_code == 2
+    assert "lines is empty" in result.output
 
 
 def test_lines_of_any_length_fit_the_batch_and_the_budget(tmp_path):

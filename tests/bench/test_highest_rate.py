@@ -18,6 +18,7 @@ from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from pegel_bench.rate_search import PRECISION, STEPS_MAX, Outcome, Step, highest_held, next_rate
 from pegel_bench.report import glance
+from pegel_bench.report.cards import cards
 from pegel_bench.result import HIGHEST_RATE
 from pegel_bench.targets import Target
 from pegel_bench.verdict import judge
@@ -123,6 +124,9 @@ def test_a_round_trip_above_the_limit_leaves_only_acks_1(search):
     assert every.figures["records_per_s"] == 0
     assert every.notes == ["no rate held the limit, not even 12.5 records a second"]
     assert [verdict.holds for verdict in judge(report)] == [True, False]
+    held, missed = cards(report).split("<h2>acks=all")
+    assert "at that rate" in held
+    assert "at the lowest rate tried" in missed
 
 
 def test_a_slow_generator_is_named_and_makes_the_result_a_lower_bound(search):

@@ -66,7 +66,7 @@ def throughput_limits(function: F) -> F:
         ),
         click.option(
             "--min-records-per-s",
-            type=Number(min=0, min_open=True),
+            type=_Amount("records/s", min=0, min_open=True),
             metavar="N",
             help="Exit with code 3 if a mode writes fewer records.",
         ),
@@ -106,6 +106,11 @@ def check_delay(shared: dict[str, Any], setup: dict[str, Any]) -> None:
         )
     if shared["brokers"] < 2:
         raise click.UsageError("--delay-ms is the delay between brokers: it needs at least two")
+    if shared["replication"] == 1:
+        raise click.UsageError(
+            "--delay-ms needs --replication 2 or more: with one replica, no record goes from "
+            "broker to broker"
+        )
 
 
 class Lists:
@@ -135,7 +140,7 @@ def prepare_search(shared: dict[str, Any], setup: dict[str, Any]) -> None:
     if setup["max_p99_ms"] is None:
         raise click.UsageError("--find-rate needs a limit, such as --max-p99-ms 50")
     if isinstance(setup["rate"], list):
-        raise click.UsageError("--find-rate chooses the rates itself: give --rate only the first")
+        raise click.UsageError("--find-rate chooses the rates itself: give one --rate to begin at")
     if shared["costs"]:
         raise click.UsageError("--costs needs a fixed load: it cannot be used with --find-rate")
     shared.setdefault("at_a_glance", True)

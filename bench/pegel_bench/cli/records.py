@@ -279,6 +279,8 @@ def _latency_modes(setup: dict[str, Any], acks: list[str], drivers: list[str]) -
         )
     if (needs_consumer and "open" not in modes) or (setup["find_rate"] and len(modes) > 1):
         raise click.UsageError(f"{needs_consumer} needs --mode open")
+    if isinstance(setup["rate"], list) and "open" not in modes:
+        raise click.UsageError("a list of rates needs --mode open: the other modes have no rate")
     return modes
 
 

@@ -24,8 +24,9 @@ def payloads_in(path: str) -> list[bytes]:
         OSError: the file cannot be read.
         PegelError: the file does not have one value in each line.
     """
-    # Each measurement reads the file again, which a pipe does not allow.
-    data = Path(path).read_bytes() if Path(path).is_file() else b""
+    if not Path(path).is_file():
+        raise PegelError(f"{path} must be a regular file, because each measurement reads it again")
+    data = Path(path).read_bytes()
     for start, kind in _ARCHIVES.items():
         if data.startswith(start):
             raise PegelError(f"{path} is compressed with {kind}: give a plain file of lines")
@@ -36,7 +37,7 @@ def payloads_in(path: str) -> list[bytes]:
         raise PegelError(f"{path} cannot be read as text ({error}): save it as UTF-8") from None
     lines = [line for line in data.splitlines() if line.strip()]
     if not lines:
-        raise PegelError(f"{path} must be a regular file with one value in each line")
+        raise PegelError(f"{path} is empty: it needs one value in each line")
     if selection := _JSON_OPENINGS.get(lines[0].strip()):
         raise PegelError(
             f"{path} has JSON that spans several lines, but each line becomes a record: "

@@ -123,7 +123,12 @@ def _entry(report: Report, mode: str, fact: _Fact, rows: Sequence[Row]) -> str:
     missing = (
         "There is no acknowledgement." if mode == "0" and fact.figure is f.P50 else "not measured"
     )
+    title = fact.title
+    if fact.figure is f.LIMITED_P99 and not any(
+        row.figures.get(f.RECORDS.name) for row in rows if row.mode == mode
+    ):
+        title = "p99 latency at the lowest rate tried"
     return (
-        f'<div data-figure="{fact.figure.name}"><small>{fact.title}</small>'
+        f'<div data-figure="{fact.figure.name}"><small>{title}</small>'
         f"{''.join(out) or f'<div>{missing}</div>'}</div>"
     )
