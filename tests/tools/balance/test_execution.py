@@ -115,3 +115,36 @@ async def test_without_a_limit_that_ends_with_the_moves_none_is_started() -> Non
     with pytest.raises(PegelError, match="kafka-reassign-partitions --throttle"):
         await work
     assert not admin.replicas
+
+
+class _Redirecting(_Admin):
+    """Broker 2 is down, and a move to it ends on the broker ``instead``."""
+
+    def __init__(self, instead: int) -> None:
+        super().__init__()
+        self._instead = instead
+
+    async def describe_cluster(self, *, timeout: float) -> ClusterDescription:
+        brokers = tuple(BrokerDescription(i, "h", i, None, i == 2) for i in (1, 2, 3))
+        return ClusterDescription("c", 1, brokers)
+
+    async def list_topics(self, *, internal: bool, timeout: float) -> list[TopicDescription]:
+        self.replicas = {
+            partition: tuple(self._instead if b == 2 else b for b in replicas)
+            for partition, replicas in self.replicas.items()
+        }
+        return await super().list_topics(internal=internal, timeout=timeout)
+
+
+@pytest.mark.parametrize(("instead", "reasons"), [(3, []), (1, ["it ended with the replicas [1]"])])
+async def test_any_broker_but_the_source_may_replace_a_dead_receiver(instead, reasons) -> None:
+    """A cancelled move ends on its source, which a drain must not call empty."""
+    outcome = await carry_out(_Redirecting(instead), RealClock(), MOVES[:1], 1.0, lambda _: None)
+    assert list(outcome.failed.values()) == reasons
+
+
+async def test_a_move_that_only_removes_replicas_names_the_dead_broker_that_it_waits_for() -> None:
+    fewer = Move(TopicPartition("t", 0), (1, 2, 3), (1, 2), 100, ())
+    seen = []
+    await carry_out(_Redirecting(2), RealClock(), [fewer], 1.0, seen.append)
+    assert [progress.awaited for progress in seen] == [(2,), ()]

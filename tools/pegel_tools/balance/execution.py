@@ -151,12 +151,13 @@ async def carry_out(
         under_way = {m.partition for m in await admin.list_reassignments(timeout=timeout)}
         for partition in [p for p in running if p not in under_way]:
             meter.finish(running.pop(partition))
-        if _copies(running):
+        if running:
             with suppress(PegelError):  # a broker is down; this is only needed for the progress
                 brokers = (await admin.describe_cluster(timeout=timeout)).brokers
                 down = {broker.node_id for broker in brokers if broker.fenced}
                 were_down |= down
-                sizes = await replica_sizes(admin, timeout)
+                if _copies(running):
+                    sizes = await replica_sizes(admin, timeout)
         progress = meter.read(list(running.values()), sizes)
         on_progress(replace(progress, awaited=_awaited(running.values(), down)))
         if running:
@@ -175,10 +176,14 @@ def _copies(running: dict[TopicPartition, Move]) -> bool:
 
 
 def _awaited(running: Iterable[Move], down: set[int]) -> tuple[int, ...]:
-    """The receivers that are down, and the brokers of partitions that have no live source."""
+    """The receivers that are down, and the brokers of partitions that have no live source.
+
+    A move that copies nothing can only be waiting for the replicas that stay: enough of them must
+    be in sync before the others are removed.
+    """
     found: set[int] = set()
     for move in running:
-        found |= down.intersection(move.added)
+        found |= down.intersection(move.added or move.after)
         found |= set(move.before) if down.issuperset(move.before) else set()
     return tuple(sorted(found))
 
@@ -192,7 +197,8 @@ async def _check(
 ) -> None:
     """Moves that somebody else cancelled or changed have ended as well.
 
-    A move has still done its job if another broker took the place of one that was down.
+    A move has still done its job if another broker took the place of one that was down, unless
+    that is a broker that the move was to relieve.
     """
     topics = {t.name: t for t in await admin.list_topics(internal=True, timeout=timeout)}
     for move in moves:
@@ -200,7 +206,11 @@ async def _check(
         if topic is None or move.partition in outcome.failed:
             continue  # deleted in the meantime
         replicas = topic.partitions[move.partition.partition].replicas
-        if len(replicas) != len(move.after) or not were_down >= set(move.after) - set(replicas):
+        if (
+            len(replicas) != len(move.after)
+            or not were_down >= set(move.after) - set(replicas)
+            or not set(move.removed).isdisjoint(replicas)
+        ):
             outcome.failed[move.partition] = f"it ended with the replicas {list(replicas)}"
 
 

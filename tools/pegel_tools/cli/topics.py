@@ -176,6 +176,17 @@ def _warn_of_minimum(name: str, minimum: str, replicas: int) -> None:
         )
 
 
+async def _minimum(client: AsyncClient, name: str, timeout: float) -> str:
+    """The topic's min.insync.replicas; "" if it cannot be read, as only a warning needs it."""
+    from pegel.errors import PegelError
+
+    try:
+        found = await client.admin.topic_settings("min.insync.replicas", [name], timeout=timeout)
+    except PegelError:
+        return ""
+    return found.get(name, "")
+
+
 async def _replication(client: AsyncClient, name: str) -> int | None:
     from pegel.errors import PegelError
 
@@ -380,8 +391,9 @@ async def alter(
         if partitions is not None:
             await client.admin.grow_topic(name, partitions, timeout=timeout)
         if replication is not None and "min.insync.replicas" not in changes:
-            minimum = await client.admin.topic_settings("min.insync.replicas", [name])
-            _warn_of_minimum(name, minimum.get(name, ""), replication)
+            _warn_of_minimum(name, await _minimum(client, name, timeout), replication)
+    if replication == 1 and not dry_run:
+        _warn_of_one_replica(name)
     if as_json:
         print_json(done)
     elif dry_run:

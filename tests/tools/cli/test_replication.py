@@ -1,0 +1,30 @@
+"""What ``pegel topics alter --replication`` says after the replicas have been changed."""
+
+from unittest.mock import AsyncMock
+
+import pytest
+
+from pegel.errors import AuthorizationError
+from pegel_tools.balance.model import Plan
+from pegel_tools.cli import topics
+from tests.tools.cli.mocked import MockedCommand
+
+
+@pytest.fixture
+def command(monkeypatch):
+    monkeypatch.setattr(topics, "change_replication", AsyncMock(return_value=Plan((), {}, {})))
+    mocked = MockedCommand(topics, topics.alter)
+    mocked.admin.topic_settings.return_value = {"t": "1"}
+    return mocked
+
+
+def test_a_single_replica_gets_a_warning(command):
+    assert "only one replica" in command.run("t", "--replication", "1").stderr
+    assert not command.run("t", "--replication", "2").stderr
+
+
+def test_a_finished_change_succeeds_without_the_right_to_read_configs(command):
+    command.admin.topic_settings.side_effect = AuthorizationError("not allowed")
+    assert command.rows("t", "--replication", "3") == [
+        "altered topic t: each partition has 3 replicas"
+    ]
