@@ -67,7 +67,7 @@ class ListOf(click.ParamType):  # type: ignore[type-arg]
                 param,
                 ctx,
             )
-        if any(re.fullmatch("0[0-9]{2}", part) for part in parts):
+        if any(re.fullmatch("0[0-9]{2}", part) for part in parts[1:]):
             self.fail(
                 f"commas separate the values: write {''.join(parts)}, not {value}", param, ctx
             )

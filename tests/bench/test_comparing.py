@@ -30,6 +30,7 @@ SHORT = ("--seconds", "0.2", "--warm-up", "0", "--partitions", "1")
         ("--max-p99-ms 1s", "'1s' is not a valid number of ms"),
         ("--rate 10,000", "write 10000, not 10,000"),
         ("--rate 5,nan", "is not a number"),
+        ("--rate 050,nan", "is not a number"),
         ("--record-bytes 100, 1000", "'100,' is not a plain number such as 1000, or a list"),
         ("--rate 1k", "'1k' is not a plain number such as 1000"),
         ("--record-bytes 1.5", "'1.5' is not a whole number"),

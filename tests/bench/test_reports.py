@@ -15,6 +15,8 @@ from pegel_bench.fleet import add_up
 from pegel_bench.load.latencies import Latencies, curve_ms, merge, percentiles_ms
 from pegel_bench.load.spec import LoadResult, LoadSpec
 from pegel_bench.report import svg
+from pegel_bench.report.figures import HEADLINE
+from pegel_bench.report.files import document
 from pegel_bench.report.markdown import markdown
 from pegel_bench.report.metrics import Metrics
 from pegel_bench.report.page import page
@@ -66,6 +68,38 @@ def test_histograms_of_several_processes_are_added_up() -> None:
 
 def test_the_cpu_time_of_shared_brokers_counts_once() -> None:
     assert add_up([LoadResult(broker_cpu_seconds=s) for s in (1.0, 1.1)]).broker_cpu_seconds == 1.1
+
+
+def test_the_ratios_in_json_keep_their_names() -> None:
+    figures = {name: 1.0 for names in HEADLINE.values() for name in names}
+    rows = [
+        Row(target=target, workload=workload, case={}, figures=figures)
+        for workload in HEADLINE
+        for target in ("pegel", "kafka")
+    ]
+    found: dict[str, list[str]] = {}
+    for ratio in document(report(*rows))["ratios"]:
+        found.setdefault(ratio["workload"], []).append(ratio["figure"])
+    assert {workload: ", ".join(names) for workload, names in found.items()} == {
+        "throughput": "MB/s, replicated, broker CPU ms/MB",
+        "latency": "p50 ms, p99 ms, p99.9",
+        "consume": "MB/s",
+        "end-to-end": "consumed p50 ms, p99",
+        "failover": "longest gap ms",
+        "footprint": "ready s, MB each, idle CPU % each, MB after load",
+        "pressure": "p50 ms, p99 ms, max, change p50 ms, slowest",
+        "impaired": "p50 ms, p99 ms, max",
+        "transactions": "requests/s, p50 ms, p99 ms",
+        "rebalance": "stable s, longest wait ms, where moved, all joined s, broker CPU s",
+        "queue": "records/s, p50 ms, p99 ms, all joined s",
+        "clients": "records/s",
+        "crowd-clients": "all brokers' CPU %, MB each, p50 ms, p99 ms, p99",
+        "crowd-groups": "all joined s, all brokers' CPU %, MB each, p50 ms, p99 ms",
+        "crowd-partitions": "a record in each s, MB each, idle CPU % each, metadata ms, "
+        "longest gap ms, all killed, back s",
+        "sweep": "requests/s, broker CPU µs/request",
+        "highest-rate": "records/s",
+    }
 
 
 def test_ratios_are_computed_by_round() -> None:

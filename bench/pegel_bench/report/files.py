@@ -7,9 +7,33 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TextIO
 
+from pegel_bench.report.figures import Figure
 from pegel_bench.report.table import ratio_rows
 from pegel_bench.result import Report
 from pegel_bench.verdict import judge
+
+# Scripts select ratios by these names, so they do not follow the headings of the tables.
+_RATIO_NAMES = {
+    "after_mb": "MB after load",
+    "change_max_ms": "slowest",
+    "consumed_p99_ms": "p99",
+    "gap_ms": "longest gap ms",
+    "idle_cpu_percent": "idle CPU % each",
+    "joined_s": "all joined s",
+    "max_ms": "max",
+    "moved_pause_ms": "where moved",
+    "p50_ms": "p50 ms",
+    "p99_ms": "p99 ms",
+    "p99.9_ms": "p99.9",
+    "records_per_s": "records/s",
+    "replicated_mb_per_s": "replicated",
+    "requests_per_s": "requests/s",
+    "resident_mb": "MB each",
+}
+
+
+def _ratio_name(figure: Figure) -> str:
+    return _RATIO_NAMES.get(figure.name, figure.heading)
 
 
 def document(report: Report) -> dict[str, object]:
@@ -29,7 +53,7 @@ def document(report: Report) -> dict[str, object]:
                     strict=False,
                 )
             )
-            for line in ratio_rows(report)
+            for line in ratio_rows(report, _ratio_name)
         ],
         "goals": [
             {

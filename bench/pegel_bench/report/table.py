@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from rich.console import Console
 from rich.text import Text
@@ -59,7 +59,9 @@ def checked(group: Sequence[Row]) -> str:
     return "all there" if all(row.verified for row in group) else "-"
 
 
-def ratio_rows(report: Report) -> list[list[str]]:
+def ratio_rows(
+    report: Report, name_of: Callable[[Figure], str] = lambda figure: figure.heading
+) -> list[list[str]]:
     """[workload, case, figure, ratio, spread, verdict] of the first target against each other."""
     lines = []
     for (workload, label), by_target in grouped(report.rows).items():
@@ -74,7 +76,7 @@ def ratio_rows(report: Report) -> list[list[str]]:
                     [
                         workload,
                         label,
-                        figure.heading,
+                        name_of(figure),
                         f"{names[0]} / {other}",
                         f"{found.median:.2f}",
                         f"{found.low:.2f}-{found.high:.2f}",
