@@ -2,6 +2,7 @@
 
 import json
 import random
+from unittest.mock import MagicMock
 
 import pytest
 from click.testing import CliRunner
@@ -16,6 +17,7 @@ from pegel_bench.notes import merged
 from pegel_bench.report.goals import misses
 from pegel_bench.result import Row
 from pegel_bench.verdict import judge
+from pegel_bench.workloads.latency import latency
 from tests.bench.reports import report
 from tests.bench.running import bench, finished, rows_of
 
@@ -172,3 +174,14 @@ def test_with_a_delay_no_record_is_acknowledged_by_all_before_a_round_trip():
     (row,) = rows_of("latency", "--delay-ms", "25", "--acks", "all", "--mode", "open", *SHORT)
     assert row["verified"]
     assert row["curve"][0][1] >= 50  # later at will, never sooner
+
+
+def test_the_rows_of_latency_are_ordered_by_client_then_mode_then_rate():
+    run = MagicMock(targets=[])
+    run.turns.return_value = [(1, MagicMock())]
+    spec = LoadSpec(kind="produce", bootstrap="", topic="", rate=5)
+    latency(run, spec, ["open", "one"], ["1"], ["raw", "pegel"], more_rates=[7])
+    loads = [call.args[1] for call in run.measure.call_args_list]
+    assert [(load.driver, load.rate) for load in loads] == [
+        (client, rate) for client in ("raw", "pegel") for rate in (5, 7, 0)
+    ]

@@ -258,10 +258,8 @@ def latency(**options: Any) -> None:
             )
             if setup["find_rate"]:
                 highest_rate(bench, spec, acks, setup["max_p99_ms"])
-                continue
-            for mode in modes:
-                for rate in lists.rates if mode == "open" else lists.rates[:1]:
-                    latency(bench, replace(spec, rate=rate), [mode], acks, drivers)
+            else:
+                latency(bench, spec, modes, acks, drivers, more_rates=lists.rates[1:])
 
     run(shared, setup, work)
 

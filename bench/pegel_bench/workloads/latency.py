@@ -16,19 +16,27 @@ def latency(
     modes: Sequence[str],
     acks: Sequence[str],
     drivers: Sequence[str],
+    *,
+    more_rates: Sequence[float] = (),
 ) -> None:
     """A row for each driver, mode and acknowledgement mode. Raises PegelError.
 
     acks=0 has no acknowledgement, so only an open loop measures it, with a consumer. The other
-    modes then get a consumer too, so that they can be compared.
+    modes then get a consumer too, so that they can be compared. The open loop runs at
+    ``spec.rate``, and then at each of ``more_rates``.
     """
     for target in bench.targets:
         bench.warm(target, replace(spec, driver="raw", acks=-1, bootstrap=target.bootstrap))
+    loads = [
+        (mode, rate)
+        for mode in modes
+        for rate in ((spec.rate, *more_rates) if mode == "open" else (0.0,))
+    ]
     for driver in drivers:
-        for mode in modes:
+        for mode, rate in loads:
             kind = "end-to-end" if mode == "open" and "0" in acks else spec.kind
             for ack in (ack for ack in acks if ack != "0" or mode == "open"):
-                case: dict[str, object] = {"mode": _text(mode, spec), "acks": ack}
+                case: dict[str, object] = {"mode": _text(mode, rate, spec), "acks": ack}
                 if len(drivers) > 1:
                     case["client"] = driver
                 # One request at a time in total: with a single partition, there is a single
@@ -46,13 +54,13 @@ def latency(
                             connections=connections,
                             acks=ACKS[ack],
                             driver=driver,
-                            rate=spec.rate if mode == "open" else 0.0,
+                            rate=rate,
                             in_flight=spec.in_flight if mode == "pipelined" else 1,
                         )
                         bench.add(bench.measure(target, one, dict(case), "latency", number))
 
 
-def _text(mode: str, spec: LoadSpec) -> str:
+def _text(mode: str, rate: float, spec: LoadSpec) -> str:
     if mode == "open":
-        return f"open loop {spec.rate:,.10g}/s"
+        return f"open loop {rate:,.10g}/s"
     return "one at a time" if mode == "one" else f"{spec.in_flight} deep"
