@@ -4,7 +4,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from pegel.errors import AuthorizationError
+from pegel.errors import AuthorizationError, PegelError
 from pegel_tools.balance.model import Plan
 from pegel_tools.cli import topics
 from tests.tools.cli.mocked import MockedCommand
@@ -28,3 +28,10 @@ def test_a_finished_change_succeeds_without_the_right_to_read_configs(command):
     assert command.rows("t", "--replication", "3") == [
         "altered topic t: each partition has 3 replicas"
     ]
+
+
+def test_a_wrong_setting_is_refused_before_replicas_are_deleted(command):
+    command.admin.alter_config.side_effect = PegelError("unknown setting typo")
+    command.run("t", "--replication", "1", "--set", "typo=1", code=1)
+    topics.change_replication.assert_not_called()
+    assert command.admin.alter_config.call_args.kwargs["validate_only"]

@@ -373,6 +373,11 @@ async def alter(
     async with connect(bootstrap, timeout) as client:
         # The replicas come first: a higher min.insync.replicas may need them.
         if replication is not None:
+            # A mistyped setting must be refused before replicas are deleted.
+            if others := {key: changes[key] for key in changes.keys() - {"min.insync.replicas"}}:
+                await client.admin.alter_config(
+                    ConfigResourceType.TOPIC, name, others, validate_only=True, timeout=timeout
+                )
             planned = await change_replication(
                 client,
                 name,
