@@ -12,7 +12,7 @@ from dev.measure.turns.site import Site, encoded
 async def monitoring(site: Site) -> None:
     for path in ("/", "/healthz", "/readyz?replicas=in-sync", "/metrics"):
         await site.visit(path)
-    for view in ("node", "partitions", "groups", "quorum"):
+    for view in ("node", "brokers", "partitions", "groups", "quorum"):
         await site.visit(f"/v1/{view}")
 
 

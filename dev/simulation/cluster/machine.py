@@ -196,6 +196,7 @@ class NodeMachine(Machine):
         """What an operator does with a damaged log disk: stop, insert an empty one, start."""
         self.kill()
         self._on_event(f"{self.name} gets an empty log disk")
+        self.disk.between_runs()  # A backup program may still have files of the old disk open.
         if self.disk.exists(LOGS):
             self.disk.remove_tree(LOGS)
         self.disk.sync_directory("/data")
@@ -205,6 +206,7 @@ class NodeMachine(Machine):
         """Everything that the node had is lost."""
         self.kill()
         self._on_event(f"{self.name} gets an empty disk")
+        self.disk.between_runs()
         if self.disk.exists(DATA):  # otherwise it was replaced before the node had restarted
             self.disk.crash_in, self.disk.failing = None, False  # faults of the old disk
             self.disk.remove_tree(DATA)

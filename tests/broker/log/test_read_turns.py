@@ -9,12 +9,13 @@ import pytest
 from dev.support.calls import counting_turns
 from dev.support.logs import TOPIC_ID, Harness, batch, config, drain, read, settle
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.record_batch.kernel import reference
 from pegel_broker.log import PartitionLog, ReadResult
 from pegel_broker.log.directory import log_directory
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.read.file_reader import Reading
 from pegel_broker.log.read.file_slice import FileSlice
-from pegel_broker.log.segments import reading
+from pegel_broker.log.segments import batch_cursor, reading
 
 BATCHES, BATCH_BYTES = 500, len(batch())
 
@@ -54,8 +55,10 @@ async def _result(found: Reading) -> ReadResult:
 @pytest.mark.parametrize("memory_bytes", [0, None])
 @pytest.mark.parametrize("is_compacted", [False, True])
 async def test_ten_times_the_reads_take_more_turns_and_not_longer_ones(
-    is_compacted: bool, memory_bytes: int | None
+    is_compacted: bool, memory_bytes: int | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # Work is counted in calls, and the C kernel makes none for the batches that it passes.
+    monkeypatch.setattr(batch_cursor, "scan", reference.scan)
     log = await _old_log(Harness(), is_compacted=is_compacted)
     busiest = []
     for count in (2, 20):
