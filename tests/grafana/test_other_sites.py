@@ -49,7 +49,7 @@ def two_clusters(test, rules):
         first, second, *_ = samples(one["values"])
         if first != "_" and 'cluster="c"' in one["series"]:
             name = one["series"].replace('cluster="c"', 'cluster="healthy"')
-            values = f"{first}+{float(second) - float(first)}x400"
+            values = f"{first}{float(second) - float(first):+}x400"
             test["input_series"].append({"series": name, "values": values})
     ever = 'count_over_time(ALERTS{cluster="healthy"}[2h])'
     test["promql_expr_test"].append({"expr": ever, "eval_time": "92m", "exp_samples": []})

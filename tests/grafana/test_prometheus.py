@@ -116,12 +116,15 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
         for name in re.findall(r"\b(?:pegel|process|kafka)_\w+|\b\w+:pegel_[\w:]+", rule["expr"])
     }
     assert len(names) > 25
-    # This cluster has no certificates, backups, damage, losses, failed jobs, slow broker or mirror.
+    # This cluster has no certificates, backups, damage, losses, failed jobs, slow broker, mirror or
+    # reassignment.
     absent = {
         "pegel_certificate_expiry_timestamp_seconds",
+        "pegel_controller_partition_reassigning",
         "pegel_group_lost_records",
         "pegel_last_backup_timestamp_seconds",
         "pegel_log_damaged_replica",
+        "pegel_partition_reassignment_remaining_bytes",
         "pegel_share_group_failed_records_total",
         "pegel_slow_broker_held_up_seconds",
     }

@@ -265,9 +265,10 @@ groups:
       - alert: PegelReassignmentStuck
         expr: |
           max by (cluster, job, topic, partition) (pegel_controller_partition_reassigning)
+          and max by (cluster, job, topic, partition) (pegel_controller_partition_reassigning offset 5m)
           unless max by (cluster, job, topic, partition) (pegel_partition_reassignment_remaining_bytes)
             < max by (cluster, job, topic, partition) (pegel_partition_reassignment_remaining_bytes offset 5m)
-        for: 10m
+        for: 5m
         labels:
           severity: warning
         annotations:
