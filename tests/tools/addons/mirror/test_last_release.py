@@ -69,8 +69,9 @@ def test_each_release_continues_what_the_other_has_written(commit: str, tmp_path
                 finally:
                     mirror.terminate()
             assert "beginning" not in run(env, "backup", "create", place, "-b", a.bootstrap)
-        for name, env in (("old", old), ("new", None)):
+        for env in old, None:  # at once, because a mirror that has long been silent is a problem
             assert "not compared" not in run(env, "mirror", "status", *route)
+        for name, env in (("old", old), ("new", None)):
             here.admin.alter_group_offsets(name, {("t", 0): 4})
             run(env, "mirror", "switch", *route, "--group", name)
             (moved,) = there.admin.group_offsets(name).values()
