@@ -53,7 +53,6 @@ _OF_CLIENT = (
 )
 _OF_BROKER = (
     "handlers/authorization/gate",
-    "handlers/context",
     "handlers/fetch",
     "handlers/fetch_items",
     "handlers/fetched_topics",

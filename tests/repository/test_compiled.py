@@ -115,7 +115,8 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
 @pytest.mark.timeout(1200)
 def test_the_core_works_without_the_kernel() -> None:
     interpreted = partial(_python, PEGEL_KERNEL="0")
-    assert interpreted("-m", "pegel", "--version").endswith(" (interpreted)\n")
+    build = "from pegel.protocol.build import BUILD; print(BUILD)"
+    assert interpreted("-c", build) == "interpreted\n"
     digests = ("-m", "dev.simulation.cluster", "--digest", "--seed=0", "--seed=1", "--seed=2")
     assert interpreted(*digests) == _python(*digests)
     paths = ("broker/log", "broker/replication", "broker/network", "client/protocol/record_batch")

@@ -9,7 +9,6 @@ from typing import Any, Generic, Protocol, TypeVar, cast
 from uuid import UUID
 
 from pegel.protocol.messages.produce import ProduceRequest
-from pegel.protocol.mypyc_support import mypyc_attr
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel_broker.config.principal import ANONYMOUS
@@ -67,7 +66,6 @@ class Controllers(Protocol):
     def controllers(self) -> dict[int, tuple[tuple[str, int], bool]]: ...
 
 
-@mypyc_attr(native_class=False)
 @dataclass(slots=True)
 class Broker:
     """The broker as its handlers see it; ``image`` is replaced with each metadata change."""
@@ -189,84 +187,32 @@ class Broker:
                 yield broker_id, state
 
 
+@dataclass(slots=True)
 class Request(Generic[M_co]):
     """One decoded request. ``version`` determines what the response can contain.
 
-    Attributes:
-        peer: the client's host:port.
-        session: None if the listener does not use SASL; ``principal`` is always set.
-        listener: the name of the listener that the request came through.
-        close: closes the connection, for a handler that has returned and can no longer raise the
-            error.
-        holds_up_responses: whether responses to other requests of the connection are ready, and
-            wait for their turn.
-        run_alone: for ``stepwise``; runs the rest of this request before any later one of the
-            connection.
-        admitted_topics: the names that the gate has found for the message's topic ids.
+    ``peer`` is the client's host:port. ``session`` is None if the listener does not use SASL;
+    ``principal`` is always set.
     """
 
-    # Compiled, a dataclass would keep its interpreted constructor, which each request calls.
-    __slots__ = (
-        "admitted_topics",
-        "broker",
-        "client_id",
-        "close",
-        "holds_up_responses",
-        "listener",
-        "message",
-        "peer",
-        "principal",
-        "run_alone",
-        "session",
-        "version",
+    broker: Broker
+    message: M_co
+    version: int
+    client_id: str | None
+    peer: str
+    session: SaslSession | None = None
+    principal: str = ANONYMOUS
+    listener: str = ""  # the name of the listener it came through
+    # Closes the connection, for a handler that has returned and can no longer raise the error.
+    close: Callable[[Exception], None] | None = None
+    # Whether responses to other requests of the connection are ready, and wait for their turn.
+    holds_up_responses: Callable[[], bool] = bool
+    # For ``stepwise``: runs the rest of this request before any later one of the connection.
+    run_alone: Callable[[Coroutine[Any, Any, Answer]], asyncio.Future[Answer]] = (
+        asyncio.ensure_future
     )
-
-    def __init__(
-        self,
-        broker: Broker,
-        message: M_co,
-        version: int,
-        client_id: str | None,
-        peer: str,
-        session: SaslSession | None = None,
-        principal: str = ANONYMOUS,
-        listener: str = "",
-        close: Callable[[Exception], None] | None = None,
-        holds_up_responses: Callable[[], bool] = bool,
-        run_alone: Callable[[Coroutine[Any, Any, Answer]], asyncio.Future[Answer]] = (
-            asyncio.ensure_future
-        ),
-    ) -> None:
-        self.broker = broker
-        self.message = message
-        self.version = version
-        self.client_id = client_id
-        self.peer = peer
-        self.session = session
-        self.principal = principal
-        self.listener = listener
-        self.close = close
-        self.holds_up_responses = holds_up_responses
-        self.run_alone = run_alone
-        self.admitted_topics: dict[UUID, str] = {}
-
-    def with_message(self, message: M, version: int) -> Request[M]:
-        """Return the same request with another message, such as its authorized part."""
-        other = Request(
-            self.broker,
-            message,
-            version,
-            self.client_id,
-            self.peer,
-            self.session,
-            self.principal,
-            self.listener,
-            self.close,
-            self.holds_up_responses,
-            self.run_alone,
-        )
-        other.admitted_topics = self.admitted_topics
-        return other
+    # The names that the gate has found for the message's topic ids.
+    admitted_topics: dict[UUID, str] = field(default_factory=dict)
 
     def topic_name(self, topic_id: UUID) -> str | None:
         """The name for a topic id in the message, or None if the client gets UNKNOWN_TOPIC_ID.

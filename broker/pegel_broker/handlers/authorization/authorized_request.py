@@ -7,6 +7,7 @@ response.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping
+from dataclasses import replace
 from functools import cache
 from typing import Any
 from uuid import UUID
@@ -116,7 +117,7 @@ class AuthorizedRequest:
         """The handler's response."""
         request = self.request
         if self.message is not request.message:
-            request = request.with_message(self.message, request.version)
+            request = replace(request, message=self.message)
         return self._handler(request)
 
     def refuse(self, operation: Operation, resource: Resource, name: str = CLUSTER_NAME) -> Answer:

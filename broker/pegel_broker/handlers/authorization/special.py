@@ -7,6 +7,7 @@ need.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Any
 
 from pegel.protocol.api_keys import ApiKey
@@ -56,7 +57,7 @@ def metadata(asking: AuthorizedRequest) -> Answer:
             topic.name = topic.name or None  # a client that used the id does not learn the name
         if asking.version == 0 and not asking.message.topics:
             # In this version, an empty list would request all topics.
-            asking.request = asking.request.with_message(asking.request.message, version=1)
+            asking.request = replace(asking.request, version=1)
     with_cluster = message.include_cluster_authorized_operations
 
     def finish(answer: Any) -> Message:
