@@ -24,7 +24,7 @@ _KERNEL = runpy.run_path(str(Path(__file__).with_name("kernel_build.py")))
 _TOOLS = ["mypy[mypyc]>=2.5", "setuptools>=77"]
 # docs/contributing/compiling.md says which modules qualify, and how compiled code differs.
 _OF_CLIENT = (
-    "consumer/cursor",
+    "consumer/reading/cursor",
     "consumer/subscription",
     "metrics/histogram",
     "producer/accumulator",

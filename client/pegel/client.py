@@ -49,9 +49,9 @@ from pegel.config import (
     parse_bootstrap,
 )
 from pegel.consumer.consumer import Consumer
-from pegel.consumer.deserialized import Deserializers
-from pegel.consumer.hooks import Hook, RebalanceCallbacks
+from pegel.consumer.group.hooks import Hook, RebalanceCallbacks
 from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
+from pegel.consumer.reading.deserialized import Deserializers
 from pegel.consumer.topics import parse_topics
 from pegel.errors import ClosedError
 from pegel.producer import unclosed

@@ -16,7 +16,7 @@ from typing import Any
 
 from dev.conformance.names import Names, large
 from dev.conformance.records import build_records, show_records
-from pegel.consumer.group_protocol import MemberSubscription, encode_subscription
+from pegel.consumer.members.group_protocol import MemberSubscription, encode_subscription
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Field, Struct, StructType

@@ -56,7 +56,7 @@ FACADES = (
         "sync/consumer.py", "Consumer", "consumer.consumer.Consumer", ("consumer/consumer.py",),
         "Reads records",
         "import threading\nfrom collections.abc import Iterator\n"
-        "from pegel.consumer.cursor import Reader\n"
+        "from pegel.consumer.reading.cursor import Reader\n"
         "from pegel.sync.forgotten import ConsumerWatch\n",
     ),
     Facade(

@@ -33,7 +33,7 @@ _PROTOCOLS = {
 }  # fmt: skip
 # Classes that only plumbing returns. The plumbing stays callable, but they are not public.
 _PLUMBING = (
-    "pegel.consumer.in_transaction:",
+    "pegel.consumer.group.in_transaction:",
     "pegel.producer.batch:ProducerBatch",
     "pegel.producer.loan:",
     "pegel.protocol.schema:",

@@ -6,7 +6,7 @@ import pytest
 
 from pegel import AsyncClient, Client, ClientOptions, TopicPartition
 from pegel.config import parse_bootstrap
-from pegel.consumer.offsets import next_offsets
+from pegel.consumer.commits.offsets import next_offsets
 from pegel.producer.checks import record_size
 from pegel.types import as_partition
 

@@ -23,7 +23,7 @@ _READ = """
 from itertools import islice
 import asyncio
 import pegel
-from pegel.consumer import cursor
+from pegel.consumer.reading import cursor
 from pegel.producer import batch, reservations, sender
 from pegel.protocol.record_batch import encode, records as decoder, retain, series
 from pegel.sync import open_rows

@@ -10,7 +10,11 @@ from typing import NamedTuple
 from pegel.admin.types import GroupDescription, GroupMember
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
-from pegel.consumer.group_protocol import PROTOCOL_TYPE, GroupProtocolError, decode_assignment
+from pegel.consumer.members.group_protocol import (
+    PROTOCOL_TYPE,
+    GroupProtocolError,
+    decode_assignment,
+)
 from pegel.errors import UnsupportedVersionError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import consumer_group_describe as modern

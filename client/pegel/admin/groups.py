@@ -26,7 +26,7 @@ from pegel.cluster.coordinator import Coordinator, find_coordinators
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.request_splitting import in_portions
-from pegel.consumer.offsets import commit_offsets, fetch_offsets
+from pegel.consumer.commits.offsets import commit_offsets, fetch_offsets
 from pegel.errors import (
     CommitFailedError,
     GroupNotEmptyError,

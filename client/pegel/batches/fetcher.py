@@ -12,7 +12,7 @@ from pegel.cluster.intact_batches import explain_damage, intact_batches
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.stored_batches import fetch_from
-from pegel.consumer.aborted import AbortedTransactions
+from pegel.consumer.fetching.aborted import AbortedTransactions
 from pegel.errors import CorruptResponseError, PegelError, RequestTimeoutError, broker_error
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, PartitionData

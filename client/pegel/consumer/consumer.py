@@ -18,24 +18,24 @@ from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
-from pegel.consumer.classic_heartbeats import Identity
-from pegel.consumer.cursor import Loop
-from pegel.consumer.deserialized import DeserializedBatch, Deserializers
-from pegel.consumer.fetch_buffer import FetchBuffer
-from pegel.consumer.fetcher import Fetcher
-from pegel.consumer.group import GroupSession
-from pegel.consumer.group_offsets import GroupOffsets
-from pegel.consumer.hooks import RebalanceCallbacks
-from pegel.consumer.in_transaction import InTransaction
-from pegel.consumer.loop_turns import LoopTurns
-from pegel.consumer.offsets import commit_offsets, next_offsets
+from pegel.consumer.commits.group_offsets import GroupOffsets
+from pegel.consumer.commits.offsets import commit_offsets, next_offsets
+from pegel.consumer.commits.starts import StartPoints
+from pegel.consumer.commits.topic_ids import TopicIds
+from pegel.consumer.fetching.fetcher import Fetcher
+from pegel.consumer.fetching.positions import find_partitions
+from pegel.consumer.group.hooks import RebalanceCallbacks
+from pegel.consumer.group.in_transaction import InTransaction
+from pegel.consumer.group.session import GroupSession
+from pegel.consumer.group.standalone import StandaloneGroup
+from pegel.consumer.members.classic_heartbeats import Identity
 from pegel.consumer.opening import Opening
-from pegel.consumer.positions import find_partitions
-from pegel.consumer.progress import BY_HAND, Progress, RewindPoint
-from pegel.consumer.standalone import StandaloneGroup
-from pegel.consumer.starts import StartPoints
+from pegel.consumer.reading.cursor import Loop
+from pegel.consumer.reading.deserialized import DeserializedBatch, Deserializers
+from pegel.consumer.reading.fetch_buffer import FetchBuffer
+from pegel.consumer.reading.loop_turns import LoopTurns
+from pegel.consumer.reading.progress import BY_HAND, Progress, RewindPoint
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
-from pegel.consumer.topic_ids import TopicIds
 from pegel.consumer.topics import Topics, TopicWatch
 from pegel.errors import (
     ClosedError,

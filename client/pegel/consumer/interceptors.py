@@ -8,12 +8,12 @@ from typing import Any, Generic
 
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.coordinator import Coordinator
-from pegel.consumer.beginning import without_notes
-from pegel.consumer.classic_heartbeats import Identity
+from pegel.consumer.commits.beginning import without_notes
+from pegel.consumer.commits.topic_ids import TopicIds
 from pegel.consumer.consumer import Consumer
-from pegel.consumer.progress import Progress
+from pegel.consumer.members.classic_heartbeats import Identity
+from pegel.consumer.reading.progress import Progress
 from pegel.consumer.subscription import Subscription
-from pegel.consumer.topic_ids import TopicIds
 from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, K, TopicPartition, V
 
 _log = logging.getLogger("pegel.consumer")

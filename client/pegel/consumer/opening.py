@@ -10,8 +10,8 @@ from typing import NamedTuple
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.config import ConsumerOptions
-from pegel.consumer.offsets import fetch_offsets
-from pegel.consumer.starts import StartPoints, find_start_points
+from pegel.consumer.commits.offsets import fetch_offsets
+from pegel.consumer.commits.starts import StartPoints, find_start_points
 from pegel.consumer.topics import Topics
 from pegel.errors import ClosedError, PegelError
 from pegel.runtime.timeouts import end_tasks

@@ -16,11 +16,11 @@ from pegel.cluster.ending import ClosingWait, current_ending
 from pegel.cluster.patience import SHORT_WAIT, Cause, Ending
 from pegel.cluster.request_splitting import in_portions
 from pegel.config import ProducerOptions
-from pegel.consumer.classic_heartbeats import Identity
+from pegel.consumer.commits.offsets import check_commit, commit_error
+from pegel.consumer.commits.topic_ids import TopicIds, add_ids, add_names
 from pegel.consumer.consumer import Consumer
-from pegel.consumer.in_transaction import InTransaction
-from pegel.consumer.offsets import check_commit, commit_error
-from pegel.consumer.topic_ids import TopicIds, add_ids, add_names
+from pegel.consumer.group.in_transaction import InTransaction
+from pegel.consumer.members.classic_heartbeats import Identity
 from pegel.errors import ClosedError, PegelError, TransactionAbortedError, UnsupportedVersionError
 from pegel.producer.closing import OWN_CLOSE_WAIT
 from pegel.producer.fencing import explain_fencing, took_too_long

@@ -26,7 +26,7 @@ from pegel.config import (
     OffsetReset,
     Partitioner,
 )
-from pegel.consumer.hooks import Hook
+from pegel.consumer.group.hooks import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer

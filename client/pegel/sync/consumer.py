@@ -10,7 +10,7 @@ from types import TracebackType
 from typing import Generic
 
 from pegel.consumer.consumer import Consumer as AsyncConsumer
-from pegel.consumer.cursor import Reader
+from pegel.consumer.reading.cursor import Reader
 from pegel.sync.forgotten import ConsumerWatch
 from pegel.sync.portal import Portal
 from pegel.types import (

@@ -27,7 +27,7 @@ import uvloop
 
 from pegel.cluster.ending import callers_ending, current_ending
 from pegel.cluster.network.pool import forked
-from pegel.consumer.hooks import Hook
+from pegel.consumer.group.hooks import Hook
 from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.producer import unclosed
 from pegel.runtime.caller import calling_thread

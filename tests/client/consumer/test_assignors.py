@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from pegel.consumer.assignors import (
+from pegel.consumer.members.assignors import (
     ASSIGNORS,
     Assignment,
     assign_cooperative_sticky,
@@ -17,7 +17,7 @@ from pegel.consumer.assignors import (
     assign_round_robin,
     assign_sticky,
 )
-from pegel.consumer.group_protocol import (
+from pegel.consumer.members.group_protocol import (
     GroupProtocolError,
     MemberSubscription,
     decode_assignment,

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from pegel.consumer.offsets import AutoCommit
+from pegel.consumer.commits.offsets import AutoCommit
 from pegel.errors import BrokerError, CommitFailedError, PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.types import CommittedOffset, TopicPartition
@@ -64,7 +64,7 @@ async def running_coordinator() -> AsyncIterator[Coordinator]:
 async def test_commits_keep_a_gap_unless_somebody_waits_for_them(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("pegel.consumer.offsets._COMMIT_GAP", 3600.0)
+    monkeypatch.setattr("pegel.consumer.commits.offsets._COMMIT_GAP", 3600.0)
     async with running_coordinator() as coordinator:
         coordinator.finished(T0, 1)
         await coordinator.take_next()

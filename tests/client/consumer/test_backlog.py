@@ -10,7 +10,7 @@ import pytest
 import pegel
 from dev.support.broker_session import HandClock
 from dev.support.tiers import marked
-from pegel.consumer.loop_turns import LoopTurns
+from pegel.consumer.reading.loop_turns import LoopTurns
 from tests.client.consumer.simulated import read, simulated
 from tests.client.sync.served import served
 

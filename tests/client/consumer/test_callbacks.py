@@ -11,7 +11,7 @@ from contextvars import ContextVar
 import pytest
 
 import pegel
-from pegel.consumer.beginning import Beginning
+from pegel.consumer.commits.beginning import Beginning
 from tests.client.consumer.simulated import protocols, read, simulated
 from tests.client.sync.served import served
 

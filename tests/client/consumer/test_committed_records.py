@@ -8,7 +8,7 @@ import random
 import pytest
 
 from dev.support.tiers import quick_first
-from pegel.consumer.completed_fetch import CompletedFetch
+from pegel.consumer.fetching.completed_fetch import CompletedFetch
 from pegel.consumer.subscription import Subscription
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import read_header

@@ -6,8 +6,8 @@ import uuid
 
 import pytest
 
-from pegel.consumer import fetch_session as module
-from pegel.consumer.fetch_session import FetchSession, PartitionRequest
+from pegel.consumer.fetching import fetch_session as module
+from pegel.consumer.fetching.fetch_session import FetchSession, PartitionRequest
 from pegel.types import TopicPartition
 
 A, B = TopicPartition("a", 0), TopicPartition("b", 3)

@@ -11,8 +11,8 @@ import pytest
 from dev.support.fake_broker import FakeCluster, Fault
 from pegel.client import AsyncClient
 from pegel.consumer.consumer import Consumer
-from pegel.consumer.group import GroupSession
-from pegel.consumer.membership import Phase
+from pegel.consumer.group.session import GroupSession
+from pegel.consumer.members.membership import Phase
 from pegel.errors import CommitFailedError, GroupError, NoOffsetError, RequestTimeoutError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode

@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from pegel import CommittedOffset
-from pegel.consumer.beginning import Beginning, decode
+from pegel.consumer.commits.beginning import Beginning, decode
 from tests.client.consumer.simulated import read, simulated
 
 

@@ -8,9 +8,9 @@ import uuid
 import pytest
 
 from dev.support.tiers import quick_first
-from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.member_steps import Fail, Revoke, Take, UseClassic, Wait
-from pegel.consumer.modern_membership import Find, ModernMembership
+from pegel.consumer.members.group_protocol import NO_GENERATION
+from pegel.consumer.members.member_steps import Fail, Revoke, Take, UseClassic, Wait
+from pegel.consumer.members.modern_membership import Find, ModernMembership
 from pegel.errors import GroupError
 from pegel.protocol.errors import ErrorCode
 from pegel.types import TopicPartition

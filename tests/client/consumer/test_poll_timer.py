@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dev.support.broker_session import HandClock
-from pegel.consumer.classic_heartbeats import PollTimer
-from pegel.consumer.cursor import Reader
-from pegel.consumer.progress import Progress
+from pegel.consumer.members.classic_heartbeats import PollTimer
+from pegel.consumer.reading.cursor import Reader
+from pegel.consumer.reading.progress import Progress
 from pegel.consumer.subscription import Subscription
 from pegel.protocol.record_batch import decode_batch, encode_batch
 from pegel.types import ConsumerBatch, TopicPartition

@@ -11,7 +11,7 @@ from dev.support.node import running_node
 from pegel import AsyncClient, TopicPartition
 from pegel.cluster import request_splitting
 from pegel.cluster.request_splitting import AT_ONCE, in_portions
-from pegel.consumer import fetch_session
+from pegel.consumer.fetching import fetch_session
 from pegel.producer import sender
 from pegel.protocol import codec
 

@@ -13,7 +13,7 @@ import pytest
 from dev.support.fake_broker import FakeCluster
 from dev.support.tiers import quick_first
 from pegel import AsyncClient, ConsumerRecord
-from pegel.consumer.cursor import Cursor
+from pegel.consumer.reading.cursor import Cursor
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch import encode_batch
 from pegel.types import record_factory

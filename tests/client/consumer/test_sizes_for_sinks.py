@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from dev.support.tiers import quick_first
-from pegel.consumer.batch_sizing import BatchSizer
+from pegel.consumer.reading.batch_sizing import BatchSizer
 from pegel.protocol.record_batch import Codec, encode_batch
 from tests.client.consumer.group_members import connected, fill
 from tests.client.consumer.simulated import read, simulated

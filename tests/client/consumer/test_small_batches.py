@@ -9,8 +9,8 @@ import pytest
 from dev.support.fake_broker import FakeCluster
 from dev.support.tiers import quick_first
 from pegel import AsyncClient
-from pegel.consumer.batch_sizing import BatchSizer
-from pegel.consumer.completed_fetch import CompletedFetch
+from pegel.consumer.fetching.completed_fetch import CompletedFetch
+from pegel.consumer.reading.batch_sizing import BatchSizer
 from pegel.protocol.record_batch import Codec, CorruptBatchError, encode_batch, read_header
 from pegel.protocol.record_batch.batch import HEADER_SIZE, set_log_append_time, write_header
 from pegel.protocol.record_batch.control import EndMarker, encode_marker

@@ -19,7 +19,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import Endpoint
-from pegel.consumer.offsets import fetch_offsets
+from pegel.consumer.commits.offsets import fetch_offsets
 from pegel.errors import AuthorizationError, PegelError, broker_error
 from pegel.monitoring.lag import LagClock, Readable, RecordAt, behind_start, reads_whole_topics
 from pegel.monitoring.leaders import Leader, LeaderQuestions, leaders_in

@@ -22,7 +22,7 @@ from pegel.addons.schemas.framing import (
 )
 from pegel.addons.schemas.registry import Registry, SilentRegistryError, Source
 from pegel.addons.schemas.schema_text import avro_json, without_mark
-from pegel.consumer.deserialized import SchemaDeserializer
+from pegel.consumer.reading.deserialized import SchemaDeserializer
 from pegel.errors import SchemaRegistryError
 from pegel.producer.serializers import Field, TopicSerializer
 from pegel.runtime.clock import RealClock

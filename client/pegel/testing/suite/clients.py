@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 from uuid import UUID
 
-from pegel.consumer.group_protocol import GroupProtocolError, decode_subscription
+from pegel.consumer.members.group_protocol import GroupProtocolError, decode_subscription
 from pegel.protocol.api_keys import ApiKey
 from pegel.testing.suite.events import Place
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 from uuid import UUID
 
-from pegel.consumer.group_protocol import GroupProtocolError, decode_assignment
+from pegel.consumer.members.group_protocol import GroupProtocolError, decode_assignment
 from pegel.errors import to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_share_group_offsets import AlterShareGroupOffsetsRequest

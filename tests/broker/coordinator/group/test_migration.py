@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from pegel.consumer.group_protocol import (
+from pegel.consumer.members.group_protocol import (
     MemberSubscription,
     decode_assignment,
     encode_assignment,

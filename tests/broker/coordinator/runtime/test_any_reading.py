@@ -13,7 +13,11 @@ from uuid import UUID
 import pytest
 
 from dev.support.tiers import quick_first
-from pegel.consumer.group_protocol import MemberSubscription, encode_assignment, encode_subscription
+from pegel.consumer.members.group_protocol import (
+    MemberSubscription,
+    encode_assignment,
+    encode_subscription,
+)
 from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 from pegel.types import TopicPartition
 from pegel_broker.addons.queues.group.groups import ShareGroupMembers

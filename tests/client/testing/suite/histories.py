@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from uuid import UUID
 
 from pegel.addons.queues.job import Outcome
-from pegel.consumer.group_protocol import encode_assignment
+from pegel.consumer.members.group_protocol import encode_assignment
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as sa
 from pegel.protocol.messages import share_fetch as sf

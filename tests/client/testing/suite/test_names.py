@@ -9,7 +9,7 @@ import re
 import pytest
 
 from dev.support.messages import NEWER_THAN_KIO, all_messages, make, versions_of
-from pegel.consumer.group_protocol import (
+from pegel.consumer.members.group_protocol import (
     MemberSubscription,
     decode_assignment,
     decode_subscription,

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from pegel.batches import Batch
-from pegel.consumer.aborted import AbortedTransactions
+from pegel.consumer.fetching.aborted import AbortedTransactions
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from uuid import UUID
 
-from pegel.consumer.group_protocol import (
+from pegel.consumer.members.group_protocol import (
     GroupProtocolError,
     MemberSubscription,
     decode_subscription,

@@ -8,7 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from pegel.consumer.group_protocol import GroupProtocolError, decode_assignment, encode_assignment
+from pegel.consumer.members.group_protocol import (
+    GroupProtocolError,
+    decode_assignment,
+    encode_assignment,
+)
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
 from pegel_broker.coordinator.group.classic.member import CONSUMER_PROTOCOL_TYPE, Member

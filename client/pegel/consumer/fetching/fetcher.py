@@ -16,11 +16,11 @@ from operator import attrgetter
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import FETCH, Endpoint
 from pegel.config import ConsumerOptions
-from pegel.consumer.completed_fetch import CompletedFetch
-from pegel.consumer.deletions import TopicDeletions
-from pegel.consumer.fetch_session import FetchSession, PartitionRequest
-from pegel.consumer.positions import Positions
-from pegel.consumer.prefetched import Prefetched
+from pegel.consumer.fetching.completed_fetch import CompletedFetch
+from pegel.consumer.fetching.deletions import TopicDeletions
+from pegel.consumer.fetching.fetch_session import FetchSession, PartitionRequest
+from pegel.consumer.fetching.positions import Positions
+from pegel.consumer.fetching.prefetched import Prefetched
 from pegel.consumer.subscription import PartitionState, Subscription
 from pegel.errors import (
     AuthenticationError,

@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from pegel.cluster.coordinator import Coordinator
-from pegel.consumer.classic_heartbeats import PollTimer
+from pegel.consumer.members.classic_heartbeats import PollTimer
 from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import max_request_elements

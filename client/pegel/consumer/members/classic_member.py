@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from pegel.cluster.coordinator import Coordinator
-from pegel.consumer.classic_heartbeats import ClassicHeartbeats, Identity, leave_request
-from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.member import MemberContext
-from pegel.consumer.member_steps import CommonStep
-from pegel.consumer.membership import Balance, GroupOptions, Join, Membership, Sync
+from pegel.consumer.members.classic_heartbeats import ClassicHeartbeats, Identity, leave_request
+from pegel.consumer.members.group_protocol import NO_GENERATION
+from pegel.consumer.members.member import MemberContext
+from pegel.consumer.members.member_steps import CommonStep
+from pegel.consumer.members.membership import Balance, GroupOptions, Join, Membership, Sync
 from pegel.consumer.topics import TopicWatch
 from pegel.errors import CommitFailedError, PegelError
 from pegel.protocol.errors import ErrorCode

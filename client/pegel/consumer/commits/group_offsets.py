@@ -23,15 +23,21 @@ from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.ending import ClosingWait, current_ending
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.config import ConsumerOptions
-from pegel.consumer.beginning import decode, without_notes
-from pegel.consumer.commit_hold import CommitHold
-from pegel.consumer.fetcher import Fetcher
-from pegel.consumer.offsets import AutoCommit, by_hand, fetch_offsets, not_deleted, not_in_time
-from pegel.consumer.positions import warn_of_deleted
-from pegel.consumer.progress import Progress, RewindPoint
-from pegel.consumer.starts import StartPoints
+from pegel.consumer.commits.beginning import decode, without_notes
+from pegel.consumer.commits.commit_hold import CommitHold
+from pegel.consumer.commits.offsets import (
+    AutoCommit,
+    by_hand,
+    fetch_offsets,
+    not_deleted,
+    not_in_time,
+)
+from pegel.consumer.commits.starts import StartPoints
+from pegel.consumer.commits.topic_ids import SendCommit, TopicIds, commit_unless_deleted, is_deleted
+from pegel.consumer.fetching.fetcher import Fetcher
+from pegel.consumer.fetching.positions import warn_of_deleted
+from pegel.consumer.reading.progress import Progress, RewindPoint
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
-from pegel.consumer.topic_ids import SendCommit, TopicIds, commit_unless_deleted, is_deleted
 from pegel.errors import NoOffsetError, PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.caller import has_failed, has_finished

@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.consumer.fetcher import Fetcher
-from pegel.consumer.group_offsets import NewOffsets
-from pegel.consumer.offsets import Keep
-from pegel.consumer.topic_ids import TopicIds
+from pegel.consumer.commits.group_offsets import NewOffsets
+from pegel.consumer.commits.offsets import Keep
+from pegel.consumer.commits.topic_ids import TopicIds
+from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.errors import PegelError
 from pegel.runtime.timeouts import end_tasks
 from pegel.types import CommittedOffset, TopicPartition

@@ -7,10 +7,10 @@ from collections.abc import Callable, Sequence
 from functools import partial
 
 from pegel.config import ConsumerOptions
-from pegel.consumer.group import GroupSession
-from pegel.consumer.offsets import Keep
-from pegel.consumer.progress import Progress, RewindPoint
-from pegel.consumer.standalone import StandaloneGroup
+from pegel.consumer.commits.offsets import Keep
+from pegel.consumer.group.session import GroupSession
+from pegel.consumer.group.standalone import StandaloneGroup
+from pegel.consumer.reading.progress import Progress, RewindPoint
 from pegel.errors import CommitFailedError, PegelError, TopicNotFoundError
 from pegel.types import CommittedOffset, TopicPartition
 

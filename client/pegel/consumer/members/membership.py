@@ -17,8 +17,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from enum import Enum
 
-from pegel.consumer.assignors import ASSIGNORS, Assignor
-from pegel.consumer.group_protocol import (
+from pegel.consumer.members.assignors import ASSIGNORS, Assignor
+from pegel.consumer.members.group_protocol import (
     NO_GENERATION,
     PROTOCOL_TYPE,
     GroupProtocolError,
@@ -28,7 +28,7 @@ from pegel.consumer.group_protocol import (
     encode_assignment,
     encode_subscription,
 )
-from pegel.consumer.member_steps import (
+from pegel.consumer.members.member_steps import (
     CommonStep,
     Fail,
     MemberStats,

@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from pegel.cluster.coordinator import Coordinator
-from pegel.consumer.progress import Progress
+from pegel.consumer.reading.progress import Progress
 from pegel.errors import PegelError, to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.heartbeat import HeartbeatRequest, HeartbeatResponse

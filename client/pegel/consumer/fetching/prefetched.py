@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import OrderedDict, deque
 from collections.abc import Iterator, Reversible
 
-from pegel.consumer.completed_fetch import CompletedFetch
+from pegel.consumer.fetching.completed_fetch import CompletedFetch
 from pegel.consumer.subscription import PartitionState
 
 

@@ -14,9 +14,9 @@ from collections.abc import Callable, Collection
 from typing import NamedTuple
 
 from pegel.config import ConsumerOptions
-from pegel.consumer.batch_sizing import SHORTEST_RUN, BatchSizer, Shares
-from pegel.consumer.completed_fetch import JOINED_BYTES, CompletedFetch
-from pegel.consumer.fetcher import Fetcher
+from pegel.consumer.fetching.completed_fetch import JOINED_BYTES, CompletedFetch
+from pegel.consumer.fetching.fetcher import Fetcher
+from pegel.consumer.reading.batch_sizing import SHORTEST_RUN, BatchSizer, Shares
 from pegel.consumer.subscription import PartitionState
 from pegel.errors import CorruptResponseError
 from pegel.metrics.clients import ConsumerStats

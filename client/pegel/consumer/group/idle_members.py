@@ -10,7 +10,7 @@ import logging
 import os
 import weakref
 
-from pegel.consumer.classic_heartbeats import PollTimer
+from pegel.consumer.members.classic_heartbeats import PollTimer
 from pegel.consumer.subscription import Subscription
 
 _log = logging.getLogger("pegel.consumer")

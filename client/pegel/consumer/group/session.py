@@ -22,21 +22,29 @@ from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.network.backoff import Backoff
 from pegel.config import ConsumerOptions
-from pegel.consumer.classic_heartbeats import PollTimer
-from pegel.consumer.classic_member import ClassicMember
-from pegel.consumer.fetcher import Fetcher
-from pegel.consumer.group_offsets import NewOffsets
-from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.hooks import Hook, ReaderWork, RebalanceCallbacks
-from pegel.consumer.idle_members import LocalMember
-from pegel.consumer.member import Member, MemberContext
-from pegel.consumer.member_steps import Fail, MemberState, Revoke, Take, UseClassic, Wait, without
-from pegel.consumer.modern_heartbeats import fits
-from pegel.consumer.modern_member import ModernMember
-from pegel.consumer.offsets import Keep
-from pegel.consumer.progress import Progress
+from pegel.consumer.commits.group_offsets import NewOffsets
+from pegel.consumer.commits.offsets import Keep
+from pegel.consumer.commits.topic_ids import TopicIds
+from pegel.consumer.fetching.fetcher import Fetcher
+from pegel.consumer.group.hooks import Hook, ReaderWork, RebalanceCallbacks
+from pegel.consumer.group.idle_members import LocalMember
+from pegel.consumer.members.classic_heartbeats import PollTimer
+from pegel.consumer.members.classic_member import ClassicMember
+from pegel.consumer.members.group_protocol import NO_GENERATION
+from pegel.consumer.members.member import Member, MemberContext
+from pegel.consumer.members.member_steps import (
+    Fail,
+    MemberState,
+    Revoke,
+    Take,
+    UseClassic,
+    Wait,
+    without,
+)
+from pegel.consumer.members.modern_heartbeats import fits
+from pegel.consumer.members.modern_member import ModernMember
+from pegel.consumer.reading.progress import Progress
 from pegel.consumer.subscription import Subscription
-from pegel.consumer.topic_ids import TopicIds
 from pegel.consumer.topics import Topics
 from pegel.errors import CommitFailedError, GroupError, PegelError, in_words
 from pegel.metrics.clients import ConsumerStats

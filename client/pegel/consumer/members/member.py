@@ -10,8 +10,8 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.config import ConsumerOptions
-from pegel.consumer.classic_heartbeats import Identity, PollTimer
-from pegel.consumer.member_steps import CommonStep, MemberState, UseClassic
+from pegel.consumer.members.classic_heartbeats import Identity, PollTimer
+from pegel.consumer.members.member_steps import CommonStep, MemberState, UseClassic
 from pegel.consumer.topics import Topics
 from pegel.errors import CommitFailedError
 

@@ -7,11 +7,11 @@ import logging
 import uuid
 from contextlib import suppress
 
-from pegel.consumer.classic_heartbeats import Identity
-from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.member import MemberContext
-from pegel.consumer.member_steps import CommonStep, Take, UseClassic
-from pegel.consumer.modern_heartbeats import (
+from pegel.consumer.members.classic_heartbeats import Identity
+from pegel.consumer.members.group_protocol import NO_GENERATION
+from pegel.consumer.members.member import MemberContext
+from pegel.consumer.members.member_steps import CommonStep, Take, UseClassic
+from pegel.consumer.members.modern_heartbeats import (
     Answer,
     Left,
     MemberOptions,
@@ -19,7 +19,7 @@ from pegel.consumer.modern_heartbeats import (
     ModernHeartbeats,
     fits,
 )
-from pegel.consumer.modern_membership import Find, ModernMembership
+from pegel.consumer.members.modern_membership import Find, ModernMembership
 from pegel.errors import ClosedError, CommitFailedError, GroupError, PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.consumer_group_heartbeat import (

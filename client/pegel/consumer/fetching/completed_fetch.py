@@ -5,7 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Sequence
 
-from pegel.consumer.aborted import AbortedTransactions
+from pegel.consumer.fetching.aborted import AbortedTransactions
 from pegel.consumer.subscription import PartitionState
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, RecordColumns

@@ -12,8 +12,8 @@ import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from pegel.consumer.group_protocol import NO_GENERATION
-from pegel.consumer.member_steps import (
+from pegel.consumer.members.group_protocol import NO_GENERATION
+from pegel.consumer.members.member_steps import (
     CommonStep,
     Fail,
     MemberStats,

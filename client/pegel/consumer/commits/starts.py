@@ -17,8 +17,8 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
 from pegel.cluster.metadata_cache import ClusterView
 from pegel.cluster.network.pool import Endpoint
-from pegel.consumer.beginning import Beginning, checksum, decode
-from pegel.consumer.topic_ids import is_recreated
+from pegel.consumer.commits.beginning import Beginning, checksum, decode
+from pegel.consumer.commits.topic_ids import is_recreated
 from pegel.consumer.topics import Topics, find_topics
 from pegel.errors import PegelError
 from pegel.protocol.schema import NULL_UUID

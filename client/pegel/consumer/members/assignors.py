@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
-from pegel.consumer.group_protocol import (
+from pegel.consumer.members.group_protocol import (
     NO_GENERATION,
     GroupProtocolError,
     MemberSubscription,

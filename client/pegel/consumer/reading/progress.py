@@ -11,8 +11,8 @@ import logging
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
-from pegel.consumer.completed_fetch import columns_from
-from pegel.consumer.cursor import Cursor, Reader, nowhere
+from pegel.consumer.fetching.completed_fetch import columns_from
+from pegel.consumer.reading.cursor import Cursor, Reader, nowhere
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.errors import ConcurrentReadError
 from pegel.runtime.caller import Caller, current_caller

@@ -10,8 +10,8 @@ from contextlib import asynccontextmanager, suppress
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.metadata import Metadata
 from pegel.cluster.request_splitting import in_portions
-from pegel.consumer.classic_heartbeats import Identity
-from pegel.consumer.topic_ids import TopicIds, add_ids, add_names
+from pegel.consumer.commits.topic_ids import TopicIds, add_ids, add_names
+from pegel.consumer.members.classic_heartbeats import Identity
 from pegel.errors import CommitFailedError, PegelError, broker_error, to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_commit import (
