@@ -28,7 +28,12 @@ from pegel.producer.producer import Producer
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest
-from pegel.protocol.messages.produce import ProduceRequest
+from pegel.protocol.messages.produce import (
+    PartitionProduceResponse,
+    ProduceRequest,
+    ProduceResponse,
+    TopicProduceResponse,
+)
 from pegel.protocol.record_batch import encode_batch, read_header
 from pegel.protocol.schema import Message
 from pegel.runtime.clock import RealClock
@@ -496,6 +501,25 @@ async def test_a_record_that_is_refused_fails_alone() -> None:
         await client.send("t", b"good")
         assert values_in(cluster) == [b"good"]
         assert _epochs(cluster) == [(1, 0)], "else a new leader would wait for what is missing"
+
+
+@pytest.mark.parametrize("code", [ErrorCode.UNKNOWN_SERVER_ERROR, 9_999])
+async def test_an_unknown_error_code_is_no_acknowledgement(code: int) -> None:
+    def refuse(_broker, message, _version):
+        (topic,) = message.topic_data
+        answer = PartitionProduceResponse(index=0, error_code=code)
+        refused = TopicProduceResponse(
+            name=topic.name, topic_id=topic.topic_id, partition_responses=[answer]
+        )
+        return ProduceResponse(responses=[refused])
+
+    async with connected() as (cluster, client):
+        cluster.script(ApiKey.PRODUCE, refuse)
+        with pytest.raises(BrokerError) as caught:
+            await client.send("t", b"refused")
+        assert caught.value.code is ErrorCode.UNKNOWN_SERVER_ERROR
+        await client.send("t", b"written")
+        assert values_in(cluster) == [b"written"]
 
 
 async def test_a_batch_that_is_too_large_is_split_until_it_fits() -> None:
