@@ -33,6 +33,7 @@ _OF_CLIENT = (
     "producer/headers",
     "producer/idempotence",
     "producer/partitioner",
+    "producer/plan",
     "producer/requests",
     "producer/reservations",
     "producer/row",

@@ -184,6 +184,7 @@ CORES = [
     "client/pegel/cluster/patience.py",
     "client/pegel/producer/idempotence.py",
     "client/pegel/producer/partitioner.py",
+    "client/pegel/producer/plan.py",
     "client/pegel/producer/transactions.py",
     "client/pegel/consumer/members/assignors.py",
     "client/pegel/consumer/members/group_protocol.py",

@@ -16,7 +16,7 @@ from typing import Final
 
 from pegel.errors import BufferFullError, PegelError
 from pegel.producer.batch import ProducerBatch
-from pegel.producer.idempotence import NO_SEQUENCE, SequenceState
+from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity, SequenceState
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime.plurals import span
 
@@ -35,7 +35,7 @@ class PartitionQueue:
         retry_at: loop time before which nothing is sent.
         attempts: failures since the last success.
         last_error: the latest failure.
-        recovering: true after a failure, until nothing is in flight.
+        recovering: a batch has failed, so nothing is sent while others are in flight.
         needs_epoch: a new epoch begins as soon as nothing is in flight.
         tried_epoch: leader epoch known when the last request was sent.
     """
@@ -83,11 +83,9 @@ class PartitionQueue:
 
     def due(self, now: float, linger: float, max_in_flight: int) -> float:
         """Loop time at which the first batch may be sent; ``inf`` if a response must come first."""
-        if self.recovering and not self.in_flight:
-            self.recovering = False
-        if self.sequences is not None and not self.sequences.proven:
+        if self.recovering or (self.sequences is not None and not self.sequences.proven):
             max_in_flight = 1
-        if not self.pending or self.recovering or len(self.in_flight) >= max_in_flight:
+        if not self.pending or self.needs_epoch or len(self.in_flight) >= max_in_flight:
             return inf
         if self.retry_at > now:
             return self.retry_at
@@ -107,6 +105,7 @@ class PartitionQueue:
     def take(self) -> ProducerBatch:
         """Take the first batch, give it a sequence number, and count it as in flight."""
         assert not self.needs_epoch
+        self.recovering = False
         batch = self.pending.popleft()
         if batch is self.open:
             self.open = None
@@ -114,6 +113,29 @@ class PartitionQueue:
             batch.assign(self.sequences.identity, self.sequences.take(len(batch)))
         self.in_flight.append(batch)
         return batch
+
+    def prepare(self, identity: ProducerIdentity) -> bool:
+        """Get ready to number batches, in a new epoch if one is needed and can begin.
+
+        Returns False if the producer id has no epochs left and must be replaced.
+        """
+        if self.sequences is None:
+            self.sequences = SequenceState(identity)
+        return self.begin_epoch() if self.needs_epoch and not self.in_flight else True
+
+    def prepare_for_transaction(self, identity: ProducerIdentity) -> bool:
+        """Get ready to number batches under the transaction's identity.
+
+        Returns False while an abandoned batch of an earlier transaction is in flight.
+        """
+        if self.sequences is None:
+            self.sequences = SequenceState(identity)
+        elif self.sequences.identity != identity:
+            if self.in_flight:
+                return False
+            self.sequences.renew(identity)
+        self.needs_epoch = False  # the end of the transaction takes care of it
+        return True
 
     def begin_epoch(self) -> bool:
         """Start a new epoch; False if the producer id has none left and must be replaced."""

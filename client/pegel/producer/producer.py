@@ -205,9 +205,9 @@ class Producer(Generic[K, V]):
         self, place: Place, ends: float | None, timeout: float | None
     ) -> Awaitable[RecordMetadata]:
         """Finish ``send``, whose ``timeout`` expires at the loop time ``ends``."""
-        queue, batch, index = place
+        _, batch, index = place
         batch.alone += 1
-        self._sender.send_now(queue)
+        self._sender.wake()
         if ends is None:
             return acknowledged(batch, index)
         return acknowledged_within(batch, index, ends, timeout or 0)

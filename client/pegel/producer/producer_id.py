@@ -1,9 +1,9 @@
-"""Asks the brokers for the id of an idempotent producer."""
+"""Gets, keeps and replaces the id of an idempotent producer."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 
 from pegel.cluster.cluster import Cluster
@@ -14,12 +14,74 @@ from pegel.errors import (
     allowing,
     broker_error,
 )
+from pegel.producer.accumulator import PartitionQueue
 from pegel.producer.idempotence import ProducerIdentity
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
 
 # How long to wait for the first broker when any of them can respond, as a multiple of a stall.
 _FIRST_TURN = 4
+
+
+class ProducerIds:
+    """The producer id and epoch with which the queues of one producer number their batches.
+
+    An idempotent producer asks any broker for an id, and asks again when a partition has used up
+    the epochs of that id. A transactional producer gets both from its transaction coordinator.
+
+    Attributes:
+        current: ``None`` while the producer has no id.
+        last_error: why the brokers have not given it one yet.
+    """
+
+    def __init__(self, cluster: Cluster, queues: Mapping[tuple[str, int], PartitionQueue]) -> None:
+        self._cluster, self._queues = cluster, queues
+        self.current: ProducerIdentity | None = None
+        self.last_error: PegelError | None = None
+        self._asking: asyncio.Task[None] | None = None
+
+    def request(self, on_done: Callable[[PegelError | None], None]) -> None:
+        """Give up the current id, if any, and ask for a new one unless that is under way.
+
+        Args:
+            on_done: called with ``None`` once there is a new id, or with the brokers' refusal.
+        """
+        self.current = None
+        if self._asking is None:
+            self._asking = asyncio.get_running_loop().create_task(self._ask(on_done))
+
+    def adopt(self, identity: ProducerIdentity) -> None:
+        """Use the identity that the transaction coordinator has assigned."""
+        if identity == self.current:
+            for queue in self._queues.values():
+                if queue.sequences is not None and not queue.in_flight:
+                    queue.sequences.forget_unwritten()
+        self.current = identity
+
+    def close(self) -> None:
+        if self._asking is not None:
+            self._asking.cancel()
+
+    async def _ask(self, on_done: Callable[[PegelError | None], None]) -> None:
+        refusal: PegelError | None = None
+        try:
+            self._replace(await ask_identity(self._cluster, self._on_error))
+        except PegelError as error:
+            refusal = error
+        finally:
+            self._asking = None
+        on_done(refusal)  # not after a cancellation: it would ask again while the event loop ends
+
+    def _replace(self, identity: ProducerIdentity) -> None:
+        """Give the new id to each partition that needs a new epoch; the others keep the old id."""
+        self.current, self.last_error = identity, None
+        for queue in self._queues.values():
+            if queue.sequences is not None and queue.needs_epoch:
+                queue.sequences.renew(identity)
+                queue.restamp()
+
+    def _on_error(self, error: PegelError) -> None:
+        self.last_error = error
 
 
 async def ask_identity(

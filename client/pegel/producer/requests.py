@@ -15,6 +15,7 @@ from pegel.errors import (
     DeliveryTimeoutError,
     PegelError,
     UnsupportedVersionError,
+    broker_error,
 )
 from pegel.producer.accumulator import PartitionQueue
 from pegel.producer.batch import ProducerBatch
@@ -97,6 +98,17 @@ def action_for(code: ErrorCode, *, idempotent: bool) -> BatchAction:
     if not idempotent and found in {BatchAction.OUT_OF_ORDER, BatchAction.NEW_EPOCH}:
         return BatchAction.FAILED
     return found
+
+
+def refusal(
+    batch: ProducerBatch, answer: PartitionProduceResponse, options: ProducerOptions
+) -> PegelError:
+    """The error for a batch that the broker has answered with an error code."""
+    name = batch.topic
+    if answer.error_code == ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED:
+        name = options.transactional_id or ""
+    where = f"{batch.topic}-{batch.partition}"
+    return broker_error(answer.error_code, where, answer.error_message, needs="write", name=name)
 
 
 def expired(

@@ -1,8 +1,8 @@
 """Sends batches to partition leaders until each batch is acknowledged or has failed.
 
 One object on the event loop, without a task of its own. It runs when something happens (new
-records, a response, new metadata, a timer), asks each ``PartitionQueue`` what may be sent, and
-sends it.
+records, a response, new metadata, a timer). Each run prepares the queues, lets ``plan.py`` decide
+what may be sent, and sends that. ``requests.py`` says what each response means for a batch.
 """
 
 from __future__ import annotations
@@ -16,7 +16,6 @@ from typing import Any, Protocol
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.connection import Connection
 from pegel.cluster.network.pool import PRODUCE, Endpoint
-from pegel.cluster.request_splitting import AT_ONCE
 from pegel.config import ProducerOptions
 from pegel.errors import (
     AuthenticationError,
@@ -29,10 +28,11 @@ from pegel.errors import (
 from pegel.metrics import clients
 from pegel.producer.accumulator import BufferMemory, PartitionQueue
 from pegel.producer.batch import BatchResult, ProducerBatch
-from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity, SequenceState
+from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity
 from pegel.producer.losses import Losses
 from pegel.producer.partitioner import key_partitioner
-from pegel.producer.producer_id import ask_identity
+from pegel.producer.plan import ENCODING_BUDGET, SendLimits, plan_request, plan_sending
+from pegel.producer.producer_id import ProducerIds
 from pegel.producer.requests import (
     BEFORE_APPEND,
     THROTTLED_FROM,
@@ -43,6 +43,7 @@ from pegel.producer.requests import (
     action_for,
     encode_all,
     expired,
+    refusal,
 )
 from pegel.producer.reservations import Reservations
 from pegel.protocol.errors import ErrorCode
@@ -58,10 +59,6 @@ from pegel.runtime.plurals import counted
 _WATCH_INTERVAL = 0.1
 # A program that adds records without a pause lets the event loop go on after so many seconds.
 _TURN = 0.005
-# So many records are encoded in one iteration of the event loop, unless one batch has more.
-# Compressing ``_LIKE_A_RECORD`` bytes counts as one of them.
-_ENCODED_AT_ONCE = 15_000
-_LIKE_A_RECORD = 32
 
 
 class TransactionGate(Protocol):
@@ -106,8 +103,12 @@ class Sender:
         # Users may give 1e6 for an int, which compiled code would refuse to read as one.
         given: Any = options
         self._batch_bytes = int(given.batch_bytes)
-        self._request_bytes = int(given.request_bytes)
-        self._max_in_flight: int = ceil(given.max_in_flight)
+        self._limits = SendLimits(
+            linger=options.linger_ms / 1000,
+            max_in_flight=ceil(given.max_in_flight),
+            request_bytes=int(given.request_bytes),
+            compresses=bool(options.codec),
+        )
         self._idempotent = bool(given.is_idempotent)
         self.memory = BufferMemory(given.buffer_bytes)
         self.keys = key_partitioner(options.partitioner)
@@ -118,23 +119,17 @@ class Sender:
         # Queues with something pending or in flight; a dict keeps them in order of arrival.
         self._active: dict[PartitionQueue, None] = {}
         self._brokers: dict[int, BrokerState] = {}
-        self._identity: ProducerIdentity | None = None
-        self._initializing: asyncio.Task[None] | None = None
-        self._linger = options.linger_ms / 1000
+        self._ids = ProducerIds(cluster, self.queues)
         self._delivery_timeout = options.delivery_timeout
         self._request_timeout = cluster.options.request_timeout
         self._codec, self._level = options.codec, options.compression_level
         self._acks = options.required_acks
         self._run_scheduled = False
         self._scheduled_at = 0.0
-        self._encoded = 0  # records, in this iteration
-        self._unanswered = 0  # produce requests, over all brokers
         self._timer: asyncio.TimerHandle | None = None
         self._watch: asyncio.TimerHandle | None = None
         self._flushing = 0
         self._closed = False
-        # Why there is no producer id yet; errors of a partition are kept in its queue.
-        self.last_error: PegelError | None = None
         self.losses = Losses()
         self.acknowledged = 0  # records
         # How many records are on their way here from another thread.
@@ -184,46 +179,12 @@ class Sender:
         """Whether the event loop has not gone on for some time, although ``wake`` was called."""
         return self._run_scheduled and self._cluster.clock.monotonic() - self._scheduled_at > _TURN
 
-    def send_now(self, queue: PartitionQueue) -> None:
-        """Send the record just put into ``queue`` at once: its caller waits for it alone.
-
-        If anything else is pending or unanswered, it is better to batch the record with others;
-        then this is the same as ``wake``.
-        """
-        if (
-            self._unanswered
-            or self._run_scheduled
-            or len(self._active) > 1
-            or self._linger > 0
-            or (self._idempotent and self._identity is None)
-        ):
-            self.wake()
-            return
-        now = self._now()
-        leader = self._view.leader(queue.topic, queue.partition)
-        broker = None if leader is None else self._brokers.get(leader.node_id)
-        if leader is None or broker is None or broker.not_before > now:
-            self.wake()
-            return
-        connection = self._pool.ready(leader, PRODUCE)
-        if connection is None or connection.paused or self._due(queue, now) > now:
-            self.wake()
-            return
-        self._keep_watch()
-        batch = queue.take()
-        self._send(broker, connection, {queue: batch}, now)
-        if queue.pending:
-            self.wake()
-
     def identify(self, identity: ProducerIdentity) -> None:
         """A transaction begins or has ended: use this identity from now on.
 
         Must be called only when nothing is pending, and nothing in flight except abandoned batches.
         """
-        for queue in self.queues.values() if identity == self._identity else ():
-            if queue.sequences is not None and not queue.in_flight:
-                queue.sequences.forget_unwritten()
-        self._identity = identity
+        self._ids.adopt(identity)
 
     async def flush(self) -> None:
         """Wait until every batch that exists now has been acknowledged or has failed."""
@@ -278,7 +239,7 @@ class Sender:
             if nobody is not None:
                 return f"{queue.topic}-{queue.partition} has {nobody}"
         errors = [queue.last_error for queue in waiting if queue.last_error is not None]
-        return str(next(iter(errors), None) or self.last_error or "")
+        return str(next(iter(errors), None) or self._ids.last_error or "")
 
     @property
     def longest_wait(self) -> float:
@@ -297,8 +258,7 @@ class Sender:
         for handle in (self._timer, self._watch):
             if handle is not None:
                 handle.cancel()
-        if self._initializing is not None:
-            self._initializing.cancel()
+        self._ids.close()
         error = reason or ClosedError("the producer was closed before the record was acknowledged")
         self.memory.fail(error)
         for queue in self._active:
@@ -309,45 +269,66 @@ class Sender:
             if broker.connecting is not None:
                 broker.connecting.cancel()
 
-    # -- deciding what to send
+    # -- sending
 
     def _run(self) -> None:
         self._run_scheduled = False
         self.reservations.end_all()
         if self._closed:
             return
-        now = self._now()
         if self._gate is not None and self._gate.abandoned is not None:
             self._abandon(self._gate, self._gate.abandoned)
         self._keep_watch()
-        if self._idempotent and self._identity is None:
-            if self._active:  # otherwise it was rejected, and nobody needs an id now
-                self._initialize()
-            return
-        next_time = inf
-        by_leader: dict[Endpoint, list[PartitionQueue]] = {}
+        identity = self._ids.current
+        if identity is not None or not self._idempotent:
+            self._send_due(self._prepare_queues(identity))
+        elif self._active:  # otherwise the request for an id was refused, and nobody needs one now
+            self._ids.request(self._on_producer_id)
+
+    def _prepare_queues(self, identity: ProducerIdentity | None) -> list[PartitionQueue]:
+        """Return the queues that can number their batches, and that the transaction admits."""
+        gate = self._gate
+        prepared: list[PartitionQueue] = []
         for queue in list(self._active):
             if queue.idle:
                 del self._active[queue]
-                continue
-            due = self._due(queue, now)
-            if due > now:
-                next_time = min(next_time, due)
-                continue
-            leader = self._view.leader(queue.topic, queue.partition)
-            if leader is None:
-                self._fail_if_gone(queue, now)
-                next_time = min(next_time, self._pause(queue, now))
-                self._cluster.metadata.want((queue.topic,))  # others may have stopped asking for it
-                self._cluster.metadata.request_refresh()
-                continue
-            by_leader.setdefault(leader, []).append(queue)
-        self._encoded = 0
-        for endpoint, queues in by_leader.items():
-            next_time = min(next_time, self._send_to(endpoint, queues, now))
-        if self._encoded >= _ENCODED_AT_ONCE:
+            elif identity is None:  # without idempotence, batches have no numbers
+                prepared.append(queue)
+            elif gate is not None:
+                is_admitted = bool(queue.pending) and gate.admits((queue.topic, queue.partition))
+                if is_admitted and queue.prepare_for_transaction(identity):
+                    prepared.append(queue)
+            elif queue.prepare(identity):
+                prepared.append(queue)
+            else:
+                self._ids.request(self._on_producer_id)
+        return prepared
+
+    def _on_producer_id(self, error: PegelError | None) -> None:
+        if error is not None:
+            self._fail_everything(error)
+        self.wake()
+
+    def _send_due(self, queues: list[PartitionQueue]) -> None:
+        """Make a plan for these queues, carry it out, and set the timer for the next run."""
+        now = self._now()
+        limits = self._limits.without_linger() if self._flushing else self._limits
+        plan = plan_sending(queues, self._view, limits, now)
+        next_run, budget = plan.next_due, ENCODING_BUDGET
+        for queue in plan.leaderless:
+            self._fail_if_gone(queue, now)
+            next_run = min(next_run, self._pause(queue, now))
+            self._cluster.metadata.want((queue.topic,))  # others may have stopped asking for it
+            self._cluster.metadata.request_refresh()
+        for leader, led in plan.by_leader.items():
+            broker = self._broker(leader)
+            if broker.not_before > now:
+                next_run = min(next_run, broker.not_before)
+            else:
+                budget = self._send_to(broker, led, limits, now, budget)
+        if budget <= 0:
             self.wake()
-        self._set_timer(next_time)
+        self._set_timer(next_run)
 
     def _fail_if_gone(self, queue: PartitionQueue, now: float) -> None:
         """Fail the records of a partition that the topic lacks since it was created again."""
@@ -362,32 +343,6 @@ class Sender:
         )
         where = f"{queue.topic}-{queue.partition}"
         self._fail_pending(queue, broker_error(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, where, why))
-
-    def _due(self, queue: PartitionQueue, now: float) -> float:
-        if queue.sequences is None and self._identity is not None:
-            queue.sequences = SequenceState(self._identity)
-        if self._gate is not None:
-            if not self._is_admitted(queue, self._gate):
-                return inf
-        elif queue.needs_epoch and not queue.in_flight and not queue.begin_epoch():
-            self._identity = None  # every partition that needs one gets the new producer id
-            self._initialize()
-            return inf
-        linger = 0.0 if self._flushing else self._linger
-        return queue.due(now, linger, self._max_in_flight)
-
-    def _is_admitted(self, queue: PartitionQueue, gate: TransactionGate) -> bool:
-        """Whether the queue's records may be sent, as part of the open transaction."""
-        assert queue.sequences is not None
-        assert self._identity is not None
-        if not queue.pending or not gate.admits((queue.topic, queue.partition)):
-            return False
-        if queue.sequences.identity != self._identity:
-            if queue.in_flight:  # an abandoned batch of an earlier transaction
-                return False
-            queue.sequences.renew(self._identity)
-        queue.needs_epoch = False  # the end of the transaction takes care of it
-        return True
 
     def _abandon(self, gate: TransactionGate, error: PegelError) -> None:
         """Fail batches that were never sent. If necessary, retry those with an unknown outcome."""
@@ -405,40 +360,37 @@ class Sender:
         queue.attempts += 1
         return queue.retry_at
 
-    def _send_to(self, endpoint: Endpoint, queues: list[PartitionQueue], now: float) -> float:
-        """Send requests to one broker; returns when to try again (``inf``: after its response)."""
+    def _broker(self, endpoint: Endpoint) -> BrokerState:
         broker = self._brokers.get(endpoint.node_id)
         if broker is None:
             broker = self._brokers[endpoint.node_id] = BrokerState(endpoint)
         broker.endpoint = endpoint
-        if broker.not_before > now:
-            return broker.not_before
-        connection = self._pool.ready(endpoint, PRODUCE)
+        return broker
+
+    def _send_to(
+        self,
+        broker: BrokerState,
+        queues: list[PartitionQueue],
+        limits: SendLimits,
+        now: float,
+        budget: int,
+    ) -> int:
+        """Send requests to one broker, or connect to it; returns the remaining encoding budget."""
+        connection = self._pool.ready(broker.endpoint, PRODUCE)
         if connection is None or connection.paused:
             if broker.connecting is None:
                 broker.connecting_since = now
                 broker.connecting = self._loop.create_task(self._connect(broker, connection))
-            return inf
-        while len(broker.in_flight) < self._max_in_flight and not connection.paused:
-            batches: Batches = {}
-            size = 0
-            for queue in queues:
-                if len(batches) == AT_ONCE or self._encoded >= _ENCODED_AT_ONCE:
-                    break
-                if self._due(queue, now) > now:
-                    continue
-                if size and size + queue.pending[0].size > self._request_bytes:
-                    continue
-                batch = queue.take()
-                size += batch.size
-                self._encoded += len(batch) + (batch.size // _LIKE_A_RECORD if self._codec else 0)
-                batches[queue] = batch
-                del self._active[queue]  # to the end, so that others go first in the next request
-                self._active[queue] = None
-            if not batches:
+            return budget
+        while len(broker.in_flight) < limits.max_in_flight and not connection.paused:
+            chosen, budget = plan_request(queues, limits, now, budget)
+            if not chosen:
                 break
-            self._send(broker, connection, batches, now)
-        return inf
+            for queue in chosen:
+                del self._active[queue]  # to the end, so that others go first in the next run
+                self._active[queue] = None
+            self._send(broker, connection, {queue: queue.take() for queue in chosen}, now)
+        return budget
 
     async def _connect(self, broker: BrokerState, connection: Connection | None) -> None:
         try:
@@ -477,8 +429,8 @@ class Sender:
             batch = batches.pop(queue)
             queue.on_given_up(batch)
             self._fail(batch, failed)
-        if not batches:
             self.wake()
+        if not batches:
             return
         sent = InFlight(broker, connection, batches, now, now + timeout)
         try:
@@ -495,7 +447,6 @@ class Sender:
             self.wake()
             return
         broker.in_flight.append(sent)
-        self._unanswered += 1
 
     def _write(self, sent: InFlight, timeout: float) -> None:
         acks, gate, connection = self._acks, self._gate, sent.connection
@@ -518,7 +469,6 @@ class Sender:
             return
         sent.done = True
         sent.broker.in_flight.remove(sent)
-        self._unanswered -= 1
         if self._closed:
             return
         if isinstance(response, PegelError):
@@ -578,13 +528,7 @@ class Sender:
         if what is BatchAction.DONE:
             self._on_written(queue, batch, BatchResult(-1, -1))
             return
-        where = f"{queue.topic}-{queue.partition}"
-        name = queue.topic
-        if answer.error_code == ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED:
-            name = self._options.transactional_id or ""
-        error: PegelError = broker_error(
-            answer.error_code, where, answer.error_message, needs="write", name=name
-        )
+        error = refusal(batch, answer, self._options)
         if what is BatchAction.OUT_OF_ORDER and queue.is_first(batch):
             what = BatchAction.NEW_EPOCH
         if what is BatchAction.NEW_EPOCH and self._gate is not None:
@@ -639,6 +583,16 @@ class Sender:
             self.memory.release(batch.size)  # first, as in ``_succeed``
             batch.fail(error, self.losses)
 
+    def _fail_everything(self, error: PegelError) -> None:
+        for queue in self._active:
+            self._fail_pending(queue, error)
+        self._active = {queue: None for queue in self._active if not queue.idle}
+
+    def _fail_pending(self, queue: PartitionQueue, error: PegelError) -> None:
+        while queue.pending:
+            self._fail(queue.pending.popleft(), error)
+        queue.open = None
+
     # -- metadata and timers
 
     def _on_metadata(self) -> None:
@@ -680,7 +634,7 @@ class Sender:
         for queue in self._active:
             for batch in queue.drop_expired(now):
                 reason = self._view.no_leader(queue.topic, queue.partition) or queue.last_error
-                self._fail(batch, expired(batch, self._options, reason or self.last_error))
+                self._fail(batch, expired(batch, self._options, reason or self._ids.last_error))
         for broker in self._brokers.values():
             if broker.in_flight and now >= broker.in_flight[0].deadline:
                 error = RequestTimeoutError(f"{broker.endpoint} did not answer a produce request")
@@ -697,34 +651,3 @@ class Sender:
             self._timer = None
         if when != inf:
             self._timer = self._loop.call_at(when, self._run)
-
-    # -- identity
-
-    def _initialize(self) -> None:
-        if self._initializing is None:
-            self._initializing = self._loop.create_task(self._init_producer_id())
-
-    async def _init_producer_id(self) -> None:
-        try:
-            asking = ask_identity(self._cluster, partial(setattr, self, "last_error"))
-            self._identity = await Forwarded(asking)
-            self.last_error = None
-            for queue in self.queues.values():
-                if queue.sequences is not None and queue.needs_epoch:
-                    queue.sequences.renew(self._identity)
-                    queue.restamp()
-        except PegelError as error:
-            self._fail_everything(error)
-        finally:
-            self._initializing = None
-        self.wake()  # After a cancellation, this would start again while the event loop ends.
-
-    def _fail_everything(self, error: PegelError) -> None:
-        for queue in self._active:
-            self._fail_pending(queue, error)
-        self._active = {queue: None for queue in self._active if not queue.idle}
-
-    def _fail_pending(self, queue: PartitionQueue, error: PegelError) -> None:
-        while queue.pending:
-            self._fail(queue.pending.popleft(), error)
-        queue.open = None
