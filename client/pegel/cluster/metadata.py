@@ -60,9 +60,6 @@ _ATTEMPT_ROUND_TRIPS, _ATTEMPT_TIMEOUT_MAX = 8, 15.0
 # After this many rounds in which every broker closed the connection, a client that never got a
 # response gives up.
 _SHUT_OUT_AFTER = 5
-# For this many seconds, a new client tries again if connections fail at once. A load balancer may
-# have chosen a dead broker, but a wrong address must still be reported quickly.
-_QUICK_FAILURES = 0.2
 # Minimum interval between refreshes on behalf of all callers.
 _MIN_INTERVAL = 0.02
 # Seconds for which to keep trusting a broker whose metadata does not resolve errors; an election
@@ -423,10 +420,8 @@ class Metadata:
                     wanted = None
                     if portion is not None:
                         wanted = [MetadataRequestTopic(name=n) for n in portion]
-                    # Nobody repeats this request, so the first connection gets the whole time.
                     answer, version = await self._ask_any(
-                        MetadataRequest(topics=wanted, allow_auto_topic_creation=False),
-                        to_connect=0.0 if self._pool.greeted else timeout,
+                        MetadataRequest(topics=wanted, allow_auto_topic_creation=False)
                     )
                     if only_sure_epochs and version < EPOCHS_COUNT_FROM:
                         for partition in (p for t in answer.topics for p in t.partitions):
@@ -497,35 +492,27 @@ class Metadata:
             raise self.no_answer(timeout) from None
         self.notify()
 
-    async def _ask_any(
-        self, request: MetadataRequest, *, to_connect: float = 0.0
-    ) -> tuple[MetadataResponse, int]:
-        """The first response, and its version. Connecting gets at least ``to_connect`` seconds."""
-        return await self.ask_hedged(lambda endpoint: self._ask_one(endpoint, request, to_connect))
+    async def _ask_any(self, request: MetadataRequest) -> tuple[MetadataResponse, int]:
+        """The first response, and its version."""
+        return await self.ask_hedged(lambda endpoint: self._ask_one(endpoint, request))
 
     async def ask_hedged(self, ask: Callable[[Endpoint], Coroutine[None, None, T]]) -> T:
         """The first response (see ``hedge``); only for requests without effects."""
         self._pool.check_loop()
-        quick_until = self._clock.monotonic() + _QUICK_FAILURES
-        while True:
-            try:
-                return await ask_hedged(self.endpoints(is_hedged=True), ask)
-            except ConnectionFailedError as error:
-                is_late = self._clock.monotonic() >= quick_until
-                if is_late or error.shut_out or self._pool.greeted or self._closed:
-                    raise
-                self.trouble = error  # for a caller whose time ends first
-            await asyncio.sleep(_MIN_INTERVAL)
+        return await ask_hedged(self.endpoints(is_hedged=True), ask)
 
     async def _ask_one(
-        self, endpoint: Endpoint, request: MetadataRequest, to_connect: float
+        self, endpoint: Endpoint, request: MetadataRequest
     ) -> tuple[MetadataResponse, int]:
         needed = _ATTEMPT_ROUND_TRIPS * self.round_trip
         timeout = min(max(_ATTEMPT_TIMEOUT, needed), _ATTEMPT_TIMEOUT_MAX)
-        to_connect = max(to_connect, timeout)
-        connection, left = await self._pool.reach(endpoint, timeout=to_connect)
-        if not self._round_trips and left < to_connect:  # connecting takes a round trip too
-            self._round_trips.append(to_connect - left)
+        began, is_connected = self._clock.monotonic(), self._pool.ready(endpoint) is not None
+        if self._pool.greeted:
+            connection, _ = await self._pool.reach(endpoint, timeout=timeout)
+        else:  # a first connection may need several attempts, within ``connect_timeout``
+            connection = await self._pool.get(endpoint)
+        if not self._round_trips and not is_connected:  # connecting takes a round trip too
+            self._round_trips.append(self._clock.monotonic() - began)
         version = connection.version_for(ApiKey.METADATA)
         began = self._clock.monotonic()
         response = await ask(connection, request, MetadataResponse, timeout=timeout)

@@ -286,6 +286,7 @@ class ConnectionPool:
                     self._clock,
                     timeout=self._options.connect_timeout,
                     usual=self._greeting_time,
+                    is_bootstrap=endpoint.node_id < 0 and not self.greeted,
                 )
             except PegelError as error:
                 self._note_failure(endpoint, began, error)
