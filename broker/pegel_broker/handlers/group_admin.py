@@ -66,6 +66,7 @@ def list_groups(request: Request[ListGroupsRequest]) -> Steps[Message]:
     if message.wants_left_out:
         omitted = coordinators.left_out(coordinators.groups, listed)
         response.left_out, response.leaderless, response.failed = omitted
+        response.names_left_out = True
     return response
 
 

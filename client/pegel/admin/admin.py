@@ -11,6 +11,7 @@ import math
 import uuid
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Protocol, SupportsIndex, TypeVar
 
 from pegel.admin import events
@@ -473,13 +474,8 @@ class Admin(
         """
         wait = self._timeout(timeout)
         request, kind = DescribeLogDirsRequest(topics=None), DescribeLogDirsResponse
-
-        async def ask_all(left: float) -> dict[int, DescribeLogDirsResponse]:
-            described = await self.describe_cluster(timeout=left)
-            fenced = [broker.node_id for broker in described.brokers if broker.fenced]
-            return await ask_live_brokers(self._cluster, request, kind, left, fenced)
-
         if brokers is None:
+            ask_all = partial(ask_live_brokers, self._cluster, request, kind)
             answers = await despite_moves(self._cluster, ask_all, wait)
         else:
             asked = (self._ask_broker(n, request, kind, wait) for n in brokers)

@@ -9,12 +9,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection, Coroutine, Mapping
+from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
 from pegel.admin.types import ProducerDescription
 from pegel.cluster.cluster import Cluster
 from pegel.errors import (
+    ConnectionFailedError,
     PegelError,
     RequestTimeoutError,
     TopicNotFoundError,
@@ -23,13 +25,14 @@ from pegel.errors import (
     is_shut_out,
 )
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel.protocol.messages.list_transactions import (
     ListTransactionsRequest,
     ListTransactionsResponse,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.timeouts import unless
+from pegel.runtime.timeouts import retrieve, unless
 from pegel.types import TopicPartition
 
 GROUPS_TOPIC = "__consumer_offsets"
@@ -111,24 +114,55 @@ async def _while_none_is_fenced(cluster: Cluster, answer: Coroutine[Any, Any, T]
 
 
 async def ask_live_brokers(
-    cluster: Cluster,
-    request: Message,
-    response_type: type[M],
-    timeout: float,
-    fenced: Collection[int] = (),
+    cluster: Cluster, request: Message, response_type: type[M], timeout: float
 ) -> dict[int, M]:
     """Ask each broker in the metadata once, and return the responses by broker.
 
-    The metadata still lists a broker for some seconds after it was fenced. Brokers that the caller
-    knows to be ``fenced`` are not asked.
+    The metadata still lists a broker for some seconds after it was fenced. So a broker that does
+    not respond is left out as soon as the cluster reports it as fenced. All of the requests share
+    ``timeout``.
     """
+    deadline = cluster.clock.monotonic() + timeout
+
+    def left() -> float:
+        return max(0.001, deadline - cluster.clock.monotonic())
+
     await cluster.metadata.refresh(timeout=timeout)
-    listed = sorted(cluster.metadata.view.brokers.items())
-    brokers = {node_id: at for node_id, at in listed if node_id not in fenced}
-    responses = await asyncio.gather(
-        *(cluster.pool.ask(at, request, response_type, timeout=timeout) for at in brokers.values())
-    )
-    return dict(zip(brokers, responses, strict=True))
+    asked = {
+        node_id: asyncio.create_task(cluster.pool.ask(at, request, response_type, timeout=left()))
+        for node_id, at in sorted(cluster.metadata.view.brokers.items())
+    }
+    live = asked
+    responses: dict[int, M] = {}
+    try:
+        while len(responses) < len(live):
+            await asyncio.wait(
+                live.values(), timeout=cluster.options.stall, return_when=asyncio.FIRST_EXCEPTION
+            )
+            if silent := {node_id for node_id, task in live.items() if _is_unanswered(task)}:
+                dead = silent & await _fenced_brokers(cluster, left())
+                # Leaving out every broker would look like an empty cluster.
+                live = {n: task for n, task in live.items() if n not in dead} or live
+            responses = {n: task.result() for n, task in live.items() if task.done()}
+    finally:
+        for task in asked.values():
+            task.add_done_callback(retrieve)
+            task.cancel()
+    return responses
+
+
+def _is_unanswered(request: asyncio.Task[M]) -> bool:
+    no_response = ConnectionFailedError | RequestTimeoutError
+    return not request.done() or isinstance(request.exception(), no_response)
+
+
+async def _fenced_brokers(cluster: Cluster, timeout: float) -> set[int]:
+    """Return the ids of the fenced brokers (KIP-1073), or none if no broker can tell."""
+    request = DescribeClusterRequest(include_fenced_brokers=True)
+    with suppress(PegelError):
+        response = await cluster.ask_hedged(request, DescribeClusterResponse, timeout=timeout)
+        return {broker.broker_id for broker in response.brokers if broker.is_fenced}
+    return set()
 
 
 def unlisted(responses: Collection[Listing]) -> set[int]:
@@ -177,7 +211,12 @@ async def _list_once(
     for node_id, response in by_broker.items():
         if response.error_code:
             raise broker_error(response.error_code, f"{what} of broker {node_id}")
-    if unlisted(by_broker.values()) - offline(by_broker.values()):
+    responses = by_broker.values()
+    # The other brokers may not have taken over from a fenced one yet. If they cannot say what they
+    # leave out, the list has to wait until the fenced broker is gone from the metadata.
+    skips_broker = not by_broker.keys() >= cluster.metadata.view.brokers.keys()
+    is_unproven = skips_broker and not all(one.names_left_out or one.left_out for one in responses)
+    if is_unproven or unlisted(responses) - offline(responses):
         why = "no broker coordinates some of them now; try again"
         raise broker_error(ErrorCode.COORDINATOR_NOT_AVAILABLE, f"the list of {what}", why)
     return by_broker

@@ -150,6 +150,40 @@ def test_log_directories_do_not_wait_for_a_fenced_broker_that_is_still_listed(mo
         assert {directory.node_id for directory in found} == {1, 3}
 
 
+@pytest.mark.parametrize(("failure", "has_groups"), [("kill", False), ("power_off", True)])
+def test_lists_do_not_wait_for_a_fenced_broker_that_is_still_listed(
+    monkeypatch, failure, has_groups
+):
+    monkeypatch.setattr("pegel_broker.handlers.context.LISTED_AFTER_FENCED", 3600.0)
+    with _in_use() if has_groups else story(1, Shape()) as told:
+        admin, names = told.client.admin, NAMES if has_groups else []
+        told.cluster.nodes[2].down = 1
+        getattr(told.cluster.nodes[2], failure)()
+        groups = told.run(admin.list_groups(timeout=15.0), 60.0)
+        assert [one.group for one in groups] == names
+        assert told.run(_transactions(admin)) == names
+
+
+@pytest.mark.usefixtures("older_brokers")
+def test_older_brokers_that_have_not_taken_over_from_a_fenced_one_hide_no_group(monkeypatch):
+    with _in_use() as told:
+        _, dead = _coordinators(told, 1).locate(GROUPS, OLDEST)
+        partition = _coordinators(told, 1).partition_of(GROUPS, OLDEST)
+        taken_over_at = told.cluster.now + 4.0
+        for node in told.cluster.nodes.keys() - {dead}:
+            runtime = _coordinators(told, node).groups
+
+            def check(number, honest=runtime.check):
+                is_late = number == partition and told.cluster.now < taken_over_at
+                return ErrorCode.NOT_COORDINATOR if is_late else honest(number)
+
+            monkeypatch.setattr(runtime, "check", check)
+        told.cluster.nodes[dead].down = 1
+        told.cluster.nodes[dead].kill()
+        found = told.run(told.client.admin.list_groups(timeout=15.0), 60.0)
+        assert [one.group for one in found] == NAMES
+
+
 @pytest.mark.parametrize("cause", ["no leader", "failed to load"])
 def test_an_offline_coordinator_hides_only_its_own_and_makes_no_transaction_hang(cause):
     with _in_use(ONE_REPLICA) as told:

@@ -32,3 +32,5 @@ class ListGroupsResponse(Message):
     left_out: list[int] = array("int32", "3+", tag=FIRST_OWN_TAG)
     leaderless: list[int] = array("int32", "3+", tag=FIRST_OWN_TAG + 1)
     failed: list[int] = array("int32", "3+", tag=FIRST_OWN_TAG + 2)
+    # Tells a broker that leaves nothing out from one that does not know these fields.
+    names_left_out: bool = boolean("3+", tag=FIRST_OWN_TAG + 3)
