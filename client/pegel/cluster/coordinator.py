@@ -222,7 +222,6 @@ async def find_coordinators(
         found[c.key] = Endpoint(c.node_id, c.host, c.port)
     left_out = [name for name in names if name not in found]
     if left_out:
-        raise broker_error(
-            15, f"the coordinators of {counted(len(left_out), _WORDS[kind])}, {left_out[0]!r} first"
-        )
+        missing = f"{counted(len(left_out), _WORDS[kind])}, such as {left_out[0]!r}"
+        raise broker_error(15, f"the coordinators of {missing}")
     return found

@@ -115,9 +115,9 @@ def closing(
             raise
         if failure is not error:
             if error is not None:
-                error.add_note(f"and on closing {what}: {failure}")
+                error.add_note(f"closing {what} failed too: {failure}")
             # Nobody sees the notes of a cancellation, of SystemExit, or of an error that is caught.
-            _log.error("on closing %s: %s", what, with_notes(failure))
+            _log.error("closing %s failed: %s", what, with_notes(failure))
 
 
 async def leave_block(
@@ -148,7 +148,7 @@ def raise_first(outcomes: Iterable[BaseException | None]) -> None:
     errors = [outcome for outcome in outcomes if outcome is not None]
     for other in errors[1:]:
         if other is not errors[0]:
-            errors[0].add_note(f"and also: {with_notes(other)}")
+            errors[0].add_note(f"another error while closing: {with_notes(other)}")
     if errors:
         raise errors[0]
 

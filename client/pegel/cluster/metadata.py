@@ -229,7 +229,7 @@ class Metadata:
                     self._creating.discard(name)
                     raise self._topic_error(name, said, needs)
             if shut_out or now >= deadline or self.stays_out(self._shut_out):
-                raise error or ConnectionFailedError(f"no broker described topic {name!r} in time")
+                raise error or ConnectionFailedError(f"no metadata for topic {name!r} came in time")
             pause = retry_pause(
                 attempts, options.retry_backoff, options.retry_backoff_max, self._random
             )
@@ -460,7 +460,8 @@ class Metadata:
         before, self._pool.cluster_id = self._pool.cluster_id, response.cluster_id or ""
         if before and response.cluster_id and before != response.cluster_id:
             _log.warning(
-                "cluster %s now answers in the place of cluster %s; this client goes on with it",
+                "the brokers now belong to cluster %s instead of cluster %s; this client continues "
+                "with the new cluster",
                 response.cluster_id,
                 before,
             )

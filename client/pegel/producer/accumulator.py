@@ -273,8 +273,8 @@ class BufferMemory:
         """The error for a caller that has waited for so many seconds."""
         return BufferFullError(
             f"the producer's buffer of {self.limit:.0f} bytes stayed full for "
-            f"{span(max(0.0, waited))}: the brokers acknowledge too slowly; await more, or raise "
-            "buffer_bytes"
+            f"{span(max(0.0, waited))}: the brokers acknowledge too slowly; send more slowly, or "
+            "raise buffer_bytes"
         )
 
     def release(self, size: int) -> None:

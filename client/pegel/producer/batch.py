@@ -419,7 +419,11 @@ def deliver(batch: ProducerBatch, index: int) -> Delivery:
 
 
 def on_send_cancelled(batch: ProducerBatch, index: int) -> None:
-    """A call that waits for its one record is being cancelled: treat that record like any other."""
+    """Handle the cancellation of a ``send`` that is waiting for its record's acknowledgement.
+
+    ``send`` creates no ``Delivery``, and only counts its record in ``batch.alone``. The record gets
+    a delivery here, so that a later failure is reported as it is for a record from ``send_soon``.
+    """
     delivery = deliver(batch, index)
     if batch.alone:  # not always after a split
         batch.alone -= 1

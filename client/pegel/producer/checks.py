@@ -85,8 +85,8 @@ def check_timestamps(timestamps: Sequence[int]) -> None:
 def _tell_seconds() -> None:
     """Log this once only: somebody who copies old records may mean it."""
     _log.warning(
-        "a record is dated early 1970, and retention soon deletes it: a timestamp is in "
-        "milliseconds; if seconds were meant, multiply them by 1000"
+        "a record's timestamp is in early 1970, so retention will soon delete the record: "
+        "timestamps are in milliseconds; if seconds were meant, multiply them by 1000"
     )
 
 
@@ -168,5 +168,5 @@ def _not_bytes(name: str, value: object) -> TypeError:
 
 def _too_large(size: int) -> RecordTooLargeError:
     return RecordTooLargeError(
-        f"a record of {size} bytes; at most {MAX_BATCH_BYTES} fit in a request"
+        f"a record of {size} bytes is too large; at most {MAX_BATCH_BYTES} bytes fit in a request"
     )

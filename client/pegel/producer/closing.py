@@ -91,7 +91,7 @@ async def close_sender(
         await wait.until(finish)
         if ending.deadline is None and (count := sender.left()):
             _log.warning(
-                "closing gives up with %s not acknowledged, and maybe lost: %s",
+                "the producer closes with %s not acknowledged, which may be lost: %s",
                 counted(count, "record"),
                 _why(sender),
             )

@@ -51,7 +51,7 @@ def took_too_long(open_for: float, timeout: float) -> str:
     """Why the coordinator aborted a transaction on its own, and what to do about it."""
     return (
         f"it was open for {span(open_for)}, and the brokers abort it after "
-        f"transaction_timeout={timeout:g}: give more time, or put less into one transaction"
+        f"transaction_timeout={timeout:g}: raise that timeout, or put less into one transaction"
     )
 
 
@@ -70,8 +70,8 @@ def _in_words(
     )
     if open_for > timeout and only_one_on:
         return (
-            f"the transaction of {name!r} is lost: {took_too_long(open_for, timeout)}. Go on with "
-            "a new producer"
+            f"the transaction of {name!r} was aborted: {took_too_long(open_for, timeout)}. "
+            "Continue with a new producer"
         )
     who = f"another producer with transactional_id={name!r} took over"
     if state is not None and (state.producer_id, state.producer_epoch) != identity:

@@ -71,7 +71,7 @@ class Interceptors(Generic[K, V]):
             try:
                 record = _checked(one.on_send(record), record)
             except Exception:
-                _log.exception("on_send of %r failed; the record is sent without it", one)
+                _log.exception("on_send of %r failed; the record is sent without its changes", one)
             seen.append(record)
         return Intercepted(record, self._each, seen, on_delivery)
 
@@ -111,7 +111,7 @@ class Intercepted(DeliveryWatcher, Generic[K, V]):
         """Tell the interceptors that the send raised ``error``; ``on_delivery`` is not called."""
         reason: Any = error
         if not isinstance(error, Exception):
-            reason = PegelError(f"the call was interrupted: {error!r}; the record may be written")
+            reason = PegelError(f"interrupted by {error!r}; the record may still be written")
         self._tell(reason, None)
 
     def _tell(self, error: Exception | None, metadata: RecordMetadata | None) -> None:

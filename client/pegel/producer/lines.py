@@ -161,7 +161,8 @@ def _text(line: bytes) -> str:
         return line.decode()
     except UnicodeDecodeError as error:
         raise ValueError(
-            f"byte {error.start + 1} is not UTF-8; give its encoding with --encoding: cp1252, say"
+            f"byte {error.start + 1} is not UTF-8; give its encoding with --encoding, "
+            "such as cp1252"
         ) from None
 
 

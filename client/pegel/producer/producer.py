@@ -361,7 +361,7 @@ class Producer(Generic[K, V]):
                 return await delivery
         except TimeoutError:
             raise RequestTimeoutError(
-                f"{topic}: not all acknowledged in {span(timeout or 0)}; records may "
+                f"{topic}: not all records were acknowledged in {span(timeout or 0)}; they may "
                 "still be written"
             ) from None
 
@@ -747,7 +747,7 @@ class Producer(Generic[K, V]):
             raise ClosedError("the producer is closed")
         if self._transactor is None:
             raise TransactionError(
-                "this producer has no transactions: give it a name that outlives the process, "
+                "transactions need a transactional id that stays the same across restarts: use "
                 'client.producer(transactional_id="…")'
             )
         return self._transactor
@@ -810,6 +810,6 @@ def _no_turn(metadata: Metadata, memory: BufferMemory, topic: str, waited: float
     if memory.is_used_up:
         return memory.stayed_full(waited)
     return RequestTimeoutError(
-        f"{topic}: an earlier call with many records was still at work after {span(waited)}; "
-        "nothing was written"
+        f"{topic}: an earlier call with many records was still queueing them after "
+        f"{span(waited)}; this call wrote nothing"
     )

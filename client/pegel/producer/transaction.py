@@ -39,4 +39,4 @@ class Transaction:
             if isinstance(error, PegelError) and error.code in FENCED:
                 raise ending from error  # the abort's error says more
             if ending is not error:
-                error.add_note(f"and on aborting the transaction: {ending}")
+                error.add_note(f"aborting the transaction failed too: {ending}")

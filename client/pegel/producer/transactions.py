@@ -218,7 +218,8 @@ class Transactions:
         """The error for a transaction that can only be aborted."""
         why = "it was aborted" if self.failure is None else str(self.failure)
         return TransactionAbortedError(
-            f"nothing of this transaction of {self.transactional_id!r} will be seen: {why}",
+            f"the transaction of {self.transactional_id!r} is aborted, so none of its records "
+            f"will be seen: {why}",
             None if self.failure is None else self.failure.code,
             retriable=self.failure is None or self.failure.code not in _LASTING,
         )

@@ -123,8 +123,8 @@ class Transactor:
         if open_for <= timeout or error.code not in {*FENCED, ErrorCode.INVALID_TXN_STATE}:
             return error
         return TransactionAbortedError(
-            f"nothing of this transaction of {self.transactional_id!r} will be seen: "
-            f"{took_too_long(open_for, timeout)}",
+            f"the transaction of {self.transactional_id!r} is aborted, so none of its records "
+            f"will be seen: {took_too_long(open_for, timeout)}",
             error.code,
         )
 
@@ -270,7 +270,7 @@ class Transactor:
         now = self._loop.time
         wait = ClosingWait(Ending(), inf, progress=progress, is_counted_on=lambda: False)
         await wait.until(self._loop.create_future)
-        why = f"its consumer was stopped, and brokers confirmed nothing for {span(SHORT_WAIT)}"
+        why = f"its consumer was stopped, and no broker has responded for {span(SHORT_WAIT)}"
         self._give_up(PegelError, why)
 
     def _give_up(self, kind: type[PegelError], why: str) -> None:
@@ -480,9 +480,9 @@ class _TransactionOffsets:
                 if who is None:
                     raise
                 raise UnsupportedVersionError(
-                    "these brokers are too old for transactions of a group's members, whose "
-                    "partitions may be another's by now: read partitions=[…] instead of topics "
-                    f"there ({error})"
+                    "these brokers are too old to commit a group member's offsets in a "
+                    "transaction, because they cannot check that the member still owns its "
+                    f"partitions: give the consumer partitions=[…] instead of topics ({error})"
                 ) from None
             add_names(response, ids)
             check_commit(coordinator.name, response)

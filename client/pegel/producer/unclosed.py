@@ -113,8 +113,8 @@ def _report(sender: Sender) -> None:
         _reported.add(sender)
     log_losses(
         sender,
-        "the event loop ended, and maybe lost: await them, or close the producer (and the client) "
-        "before",
+        "the event loop ended, and maybe lost: await the deliveries, or close the producer (and "
+        "the client), before the loop ends",
     )
 
 

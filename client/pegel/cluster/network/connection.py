@@ -140,7 +140,7 @@ class _Wire(FrameProtocol):
             self._connection.stranger = IS_HTTP
             self._connection._fail(IS_HTTP)
         elif self._oversized is not None:
-            self._connection._fail(f"sent a frame of {self._oversized} bytes")
+            self._connection._fail(f"sent a frame of {self._oversized} bytes, which is too large")
         else:
             self._connection.hung_up = not self._connection.closed
             hint = "" if self._connection.admitted else _PERHAPS_UNKNOWN
@@ -345,8 +345,8 @@ class Connection:
             raise UnsupportedVersionError(f"{self.address} {self._why_not(api_key)}")
         if high < min_version:
             raise UnsupportedVersionError(
-                f"{self.address} is too old for this, and was not asked: it speaks "
-                f"{APIS[api_key].name} up to version {high}, and this takes version {min_version}"
+                f"{self.address} is too old for this request, which was not sent: it supports "
+                f"{APIS[api_key].name} up to version {high}, and version {min_version} is needed"
             )
         return high
 
@@ -363,13 +363,15 @@ class Connection:
         for key, lowest, highest in self._offered:
             if key == api_key and ours is not None and highest < ours.min_version:
                 return (
-                    f"is too old for this, and was not asked: it speaks {name} up to version "
-                    f"{highest}, and this client from version {ours.min_version} on"
+                    f"is too old for this request, which was not sent: it supports {name} up to "
+                    f"version {highest}, and this client supports it from version "
+                    f"{ours.min_version} on"
                 )
             if key == api_key:
                 return f"speaks {name} from version {lowest} on, which is too new for this client"
         return (
-            f"does not know {name}, and was not asked: it is too old for this, or of another kind"
+            f"does not know {name}, so the request was not sent: the broker is too old, or lacks "
+            "this feature"
         )
 
     def send(self, message: Message, version: int | None = None) -> asyncio.Future[Message]:
@@ -428,7 +430,8 @@ class Connection:
 
     def _too_old(self, api_key: int, error: UnsupportedFieldError) -> UnsupportedVersionError:
         return UnsupportedVersionError(
-            f"{self.address} is too old for this, and was not asked: {APIS[api_key].name} {error}"
+            f"{self.address} is too old for this request, which was not sent: "
+            f"{APIS[api_key].name} {error}"
         )
 
     async def request(
@@ -535,7 +538,7 @@ class Connection:
         if self._must_not_be_late():
             self._reset()
         if not self.closed:
-            self._fail("was closed here")
+            self._fail("did not answer before this client closed the connection")
         self._wire.close()
 
     def _must_not_be_late(self) -> bool:
@@ -552,7 +555,7 @@ class Connection:
         try:
             pending = self._pending.pop(read_correlation_id(frame), None)
             if pending is None:
-                raise ProtocolError("a response without a request")
+                raise ProtocolError("a response matches no request")
             on_answer, api_key, version = pending
             decode = _decode_greeting if api_key == _API_VERSIONS else decode_response
             response = decode(RESPONSES[api_key], version, frame)
