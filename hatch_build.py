@@ -86,7 +86,6 @@ _OF_BROKER = (
     "replication/follower/fetcher_session",
     "replication/leader/appending",
     "replication/leader/authority",
-    "replication/leader/check_budget",
     "replication/leader/consumer_fetch",
     "replication/leader/fetch_session",
     "replication/leader/follower_fetch",

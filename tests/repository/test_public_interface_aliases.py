@@ -31,6 +31,7 @@ REMOVED = (
     "pegel_broker.log.sealing",
     "pegel_broker.log.segments.roll",
     "pegel_broker.log.stored_log",
+    "pegel_broker.replication.leader.check_budget",
     # One-off measurements, which are no longer installed.
     "pegel_bench.clients",
     "pegel_bench.etcd",

@@ -8,13 +8,17 @@ from collections.abc import Callable
 
 
 class TurnBudget:
-    """Counts the work of the current turn in any unit, and keeps what has to wait for another."""
+    """Counts the work of the current turn in any unit, and keeps what has to wait for another.
 
-    __slots__ = ("_is_ending", "_per_turn", "_spent", "_waiting")
+    Noticing the end of a turn costs a callback. Work below ``negligible`` is spared that cost, and
+    counts towards the next turn instead.
+    """
 
-    def __init__(self, per_turn: int) -> None:
-        self._per_turn = per_turn
-        self._spent = 0
+    __slots__ = ("_is_ending", "_negligible", "_per_turn", "_spent", "_waiting")
+
+    def __init__(self, per_turn: float, negligible: float = 0) -> None:
+        self._per_turn, self._negligible = per_turn, negligible
+        self._spent: float = 0
         self._is_ending = False
         self._waiting: deque[Callable[[], None]] = deque()
 
@@ -22,9 +26,9 @@ class TurnBudget:
     def is_spent(self) -> bool:
         return self._spent >= self._per_turn
 
-    def spend(self, amount: int) -> None:
+    def spend(self, amount: float) -> None:
         self._spent += amount
-        if not self._is_ending:
+        if not self._is_ending and self._spent >= self._negligible:
             self._is_ending = True
             asyncio.get_running_loop().call_soon(self._next_turn)
 

@@ -15,8 +15,9 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, iter_batches
 from pegel.protocol.record_batch.batch import HEADER_SIZE
+from pegel.runtime.turn_budget import TurnBudget
 from pegel_broker.replication.leader import validation_queue
-from pegel_broker.replication.leader.check_budget import TURN_SECONDS, CheckBudget
+from pegel_broker.replication.leader.producing import CHECK_SECONDS_PER_TURN
 
 LARGE = b"many bytes " * 3000
 
@@ -161,13 +162,17 @@ async def test_a_producer_that_waits_for_nothing_learns_of_a_new_leader() -> Non
         replicas.members[1].queues.named("log-codec").release()
 
 
+def _let_four_checks_fill_a_turn(monkeypatch):
+    spend, seconds = TurnBudget.spend, 0.3 * CHECK_SECONDS_PER_TURN
+    monkeypatch.setattr(TurnBudget, "spend", lambda self, _: spend(self, seconds))
+
+
 @pytest.mark.interpreted
 async def test_many_quick_checks_do_not_hold_up_the_event_loop(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """A request can have a small compressed batch for each of thousands of partitions."""
-    charge = CheckBudget.charge
-    monkeypatch.setattr(CheckBudget, "charge", lambda self, _: charge(self, 0.3 * TURN_SECONDS))
+    _let_four_checks_fill_a_turn(monkeypatch)
 
     async with Replicas(1) as replicas:
         replicas.create(1)
@@ -213,8 +218,7 @@ async def test_a_large_invalid_batch_without_acks_closes_the_connection(timeout_
 async def test_uncompressed_batches_of_a_few_kilobytes_count_too(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    charge = CheckBudget.charge
-    monkeypatch.setattr(CheckBudget, "charge", lambda self, _: charge(self, 0.3 * TURN_SECONDS))
+    _let_four_checks_fill_a_turn(monkeypatch)
 
     async with Replicas(1) as replicas:
         replicas.create(1)

@@ -23,3 +23,13 @@ async def test_callers_go_on_in_order_and_a_few_at_a_time() -> None:
         before = len(begun)
         await asyncio.sleep(0)
     assert begun == [number for number in range(20) if number != 5]
+
+
+async def test_negligible_work_counts_towards_the_next_turn() -> None:
+    budget = TurnBudget(10, negligible=2)
+    budget.spend(1)
+    await asyncio.sleep(0)
+    budget.spend(9)
+    assert budget.is_spent
+    await asyncio.sleep(0)
+    assert not budget.is_spent

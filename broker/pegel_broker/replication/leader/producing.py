@@ -6,6 +6,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime import Clock
+from pegel.runtime.turn_budget import TurnBudget
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import AppendResult
 from pegel_broker.log.validation import (
@@ -15,7 +16,6 @@ from pegel_broker.log.validation import (
     check_if_quick,
 )
 from pegel_broker.replication.leader.appending import Appender
-from pegel_broker.replication.leader.check_budget import CheckBudget
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
 from pegel_broker.replication.leader.validation_queue import ValidationQueue
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
@@ -30,8 +30,12 @@ from pegel_broker.replication.results import (
     acknowledged,
 )
 
-# Checks of uncompressed batches below this size are not charged to the ``CheckBudget``, because
-# such a check takes only about as long as the append.
+# Seconds that one turn of the event loop may spend on checking batches. Further batches go to the
+# worker thread, where a check costs more. One check takes about a millisecond at most, but a
+# request can have thousands of batches.
+CHECK_SECONDS_PER_TURN = 0.02
+# Checks of uncompressed batches below this size are not timed, because such a check takes only
+# about as long as the append.
 _SMALL_BATCH_BYTES = 512
 
 
@@ -53,7 +57,7 @@ class ProduceRequests:
         self._appender = appender
         self._validation_queue = validation_queue
         self._retried_batches = retried_batches
-        self._budget = CheckBudget()
+        self._budget = TurnBudget(CHECK_SECONDS_PER_TURN, negligible=CHECK_SECONDS_PER_TURN / 10)
 
     def produce(
         self,
@@ -146,7 +150,7 @@ class ProduceRequests:
         clock, config = self._clock, replica.log.config
         began = clock.monotonic()
         checked = check_if_quick(records, config, clock.wall_ms(), self._appender.check_for(config))
-        self._budget.charge(clock.monotonic() - began)
+        self._budget.spend(clock.monotonic() - began)
         return checked
 
     def _acknowledge(
