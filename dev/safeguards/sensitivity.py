@@ -1,13 +1,8 @@
 """Check that tests notice when a safeguard is missing.
 
-``python -m dev.safeguards.sensitivity`` removes one safeguard at a time. It runs seeds of
-the simulated cluster until one fails, and the test that should fail; if neither does, it runs all
-tests of the safeguard's package. It writes the table in ``docs/contributing/safeguards.md``,
-and exits with 1 if nothing noticed that a safeguard was missing. With parts of safeguards' names as
-arguments, it only checks these, and only changes their rows.
-
-Searching for seeds takes most of the time. So the seed in the table is tried first, and a safeguard
-that only its test has detected so far gets no seeds unless ``--search`` is given.
+Removes one safeguard of ``table.toml`` at a time, and runs the test that its row names. If that
+test passes or there is none, runs seeds of the simulated cluster until one fails, and then all
+tests of the safeguard's package. Exits with 1 if nothing noticed that a safeguard was missing.
 """
 
 from __future__ import annotations
@@ -17,19 +12,18 @@ import functools
 import logging
 import multiprocessing
 import os
-import re
 import subprocess
 import sys
-import time
 from dataclasses import dataclass, replace
+from pathlib import Path
 
-from dev.safeguards.page import ROOT, TABLE, Row, read_rows, write_rows
 from dev.safeguards.patcher import without
 from dev.safeguards.plugin import VARIABLE
 from dev.safeguards.table import OUTSIDE_RAFT, SAFEGUARDS, Safeguard
 from dev.simulation.cluster.simulate import simulate
 from dev.support.command import count
 
+ROOT = Path(__file__).resolve().parents[2]
 SUITES = {
     "pegel_broker.log": ["tests/broker/log", "tests/broker/replication"],
     "pegel_broker": [
@@ -53,7 +47,6 @@ class Notice:
     seed: int | None
     tried: int
     how: str
-    took: float  # processor seconds
     test: str | None = None
 
 
@@ -65,7 +58,6 @@ def _anyhow(seed: int) -> str:
 
 def notice(name: str, first: int, seeds: int) -> Notice:
     """Run up to ``seeds`` seeds without the safeguard of that name."""
-    began = time.process_time()
     with without(SAFEGUARDS[name]):
         for seed in range(first, first + seeds):
             try:
@@ -75,10 +67,9 @@ def notice(name: str, first: int, seeds: int) -> Notice:
             if how:
                 break
         else:
-            return Notice(name, None, seeds, "", time.process_time() - began)
-    took = time.process_time() - began
+            return Notice(name, None, seeds, "")
     assert not _anyhow(seed), f"seed {seed} fails with every safeguard in place: {_anyhow(seed)}"
-    return Notice(name, seed, seed - first + 1, how, took)
+    return Notice(name, seed, seed - first + 1, how)
 
 
 def notice_by_suites(name: str, *paths: str) -> str | None:
@@ -117,46 +108,32 @@ def _suites(safeguard: Safeguard) -> list[str]:
     raise AssertionError(f"no suites for {safeguard.where}")
 
 
-def _notice_again(known: Row, first: int, seeds: int) -> Notice:
-    """Like ``notice``, but relies on the result of the last search."""
-    name, number = known.name, int(re.findall(r"\d+", known.seeds)[0])
-    if known.seeds.startswith("seed "):
-        found = notice(name, number, 1)
-        return found if found.seed is not None else notice(name, first, seeds)
-    if SAFEGUARDS[name].test:
-        return Notice(name, None, number, "", 0.0)
-    return notice(name, first, seeds)
-
-
 def _notice_by_own_test(name: str) -> str | None:
     """Try the designated case first, since the test's other cases may take long."""
     case = SAFEGUARDS[name].test
     return notice_by_suites(name, case) or notice_by_suites(name, case.split("[")[0])
 
 
-def _task(arguments: tuple[str, Row | None, int, int]) -> Notice:
+def _check(options: argparse.Namespace, name: str) -> Notice:
     logging.disable(logging.CRITICAL)
-    name, known, first, seeds = arguments
-    found = notice(name, first, seeds) if known is None else _notice_again(known, first, seeds)
-    test = _notice_by_own_test(name) if SAFEGUARDS[name].test else None
+    safeguard = SAFEGUARDS[name]
+    test = _notice_by_own_test(name) if safeguard.test else None
+    first = (safeguard.cluster_seed or 0) if options.first is None else options.first
+    found = notice(name, first, options.seeds if options.search or test is None else 0)
     if found.seed is None and test is None:
         test = notice_by_suites(name)
     return replace(found, test=test)
 
 
-def _row(found: Notice) -> Row:
-    if found.seed is None:
-        return Row(found.name, f"none of {found.tried}", found.test or "")
-    return Row(found.name, f"seed {found.seed}: {_short(found.how)}", found.test or "")
-
-
-def _short(how: str) -> str:
-    """What was violated, without location and time."""
-    how = re.sub(r" \((?:[^()]|\([^()]*\))*\)", "", how)
-    how = re.sub(r"\bepochs(-\d+)+\b", "a member", how)  # as in ``epochs.Group``
-    how = re.sub(r"\b[a-z]+(-\d+)+\b", "a partition", how).removeprefix("a partition: ")
-    how = re.sub(r"\b(node|broker) \d+", r"a \1", how)
-    return re.split(r": | \(", how, maxsplit=1)[0].replace("|", "/")[:60]
+def _describe(found: Notice) -> str:
+    lines = [found.name]
+    if found.test is not None:
+        lines.append(f"{found.test} fails")
+    if found.seed is not None:
+        lines.append(f"seed {found.seed} fails: {found.how}")
+    elif found.tried:
+        lines.append(f"{found.tried} seeds pass")
+    return "\n  ".join(lines)
 
 
 def main() -> int:
@@ -165,10 +142,9 @@ def main() -> int:
     parser.add_argument(
         "--seeds", type=count, default=40, help="maximum number of seeds per safeguard"
     )
-    parser.add_argument("--search", action="store_true", help="ignore the seeds in the table")
-    parser.add_argument("--first", type=int, default=0)
+    parser.add_argument("--search", action="store_true", help="run seeds even if a test fails")
+    parser.add_argument("--first", type=int, help="first seed (default: that of the row, or 0)")
     parser.add_argument("--processes", type=count, default=os.cpu_count() or 1)
-    parser.add_argument("--table", default=str(TABLE), help="file whose rows are replaced")
     options = parser.parse_args()
     names = [
         name
@@ -176,19 +152,15 @@ def main() -> int:
         if not options.names or any(part in name for part in options.names)
     ]
     context = multiprocessing.get_context("spawn")
-    known = {} if options.search else {row.name: row for row in read_rows(options.table)}
-    tasks = [(name, known.get(name), options.first, options.seeds) for name in names]
     missed = by_seeds = by_tests = 0
     with context.Pool(options.processes, maxtasksperchild=1) as pool:
-        for found in pool.imap(_task, tasks, chunksize=1):
+        for found in pool.imap(functools.partial(_check, options), names, chunksize=1):
             by_seeds += found.seed is not None
             by_tests += found.test is not None
             missed += found.seed is None and found.test is None
-            row = _row(found)
-            print(row, f"{found.took:.0f} s", flush=True)
-            write_rows(options.table, [row])
+            print(_describe(found), flush=True)
     print(
-        f"{len(names)} safeguards taken away: {by_seeds} noticed by seeds, {by_tests} by tests, "
+        f"{len(names)} safeguards removed: {by_seeds} noticed by seeds, {by_tests} by tests, "
         f"{missed} by nobody"
     )
     return 1 if missed else 0

@@ -1,8 +1,4 @@
-"""Would the tests find a bug? The removal of each safeguard must be detected.
-
-``make sensitivity`` runs the cluster simulation without each of them; here are those that it
-detects within a few seeds, and the test suites that detect the others.
-"""
+"""The removal of each safeguard in ``dev/safeguards/table.toml`` must be detected."""
 
 from __future__ import annotations
 
@@ -12,21 +8,12 @@ import importlib
 import inspect
 from collections.abc import Callable
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
-from dev.safeguards.page import (
-    HEAD,
-    Row,
-    read_rows,
-    read_summary,
-    summary,
-    write_rows,
-)
 from dev.safeguards.patcher import SafeguardMovedError, without
 from dev.safeguards.sensitivity import notice
-from dev.safeguards.table import OUTSIDE_RAFT, SAFEGUARDS, names_with
+from dev.safeguards.table import SAFEGUARDS, names_with
 from dev.support import waiting
 from dev.support.steady_time import steady_time
 
@@ -37,40 +24,9 @@ __all__ = ["steady_time"]  # the detecting tests also have it in their own packa
 SEEDS = 40
 
 
-def test_there_are_enough_safeguards_in_the_registry() -> None:
-    assert len(SAFEGUARDS) >= 30
+def test_each_safeguard_names_what_fails_without_it() -> None:
     noticed = {*names_with("test"), *names_with("cluster_seed"), *names_with("raft_seed")}
-    assert set(SAFEGUARDS) == noticed, "each is noticed by every run"
-
-
-def test_the_table_in_the_manual_matches_the_registry() -> None:
-    """Names, tests, and that each removal is detected; ``make sensitivity`` writes it."""
-    rows = read_rows()
-    assert [row.name for row in rows] == OUTSIDE_RAFT
-    for row in rows:
-        assert row.noticed, row.name
-        if SAFEGUARDS[row.name].test:
-            assert row.test.split("[")[0] == SAFEGUARDS[row.name].test.split("[")[0]
-        else:
-            assert row.seeds.startswith("seed ")
-    assert read_summary() == summary(rows)
-
-
-def test_rows_are_replaced_and_kept_in_order(tmp_path: Path) -> None:
-    table = tmp_path / "table.md"
-    table.write_text(f"before\n\n{HEAD}\nafter\n")
-    second, first, *_ = reversed(list(SAFEGUARDS)[:2])
-    write_rows(
-        table, [Row(second, "none of 5", "tests/a.py::test_b[x]"), Row("gone", "seed 1", "")]
-    )
-    write_rows(table, [Row(first, "seed 3: lost", "")])
-    write_rows(table, [Row(second, "seed 4: doubled", "")])
-    assert read_rows(table) == [Row(first, "seed 3: lost", ""), Row(second, "seed 4: doubled", "")]
-    assert table.read_text().startswith("before\n\n|")
-    written = summary(read_rows(table))
-    assert written.startswith("Of 2 removals, 2 are detected: 2 by seeds, 0 by a test")
-    assert read_summary(table) == written
-    assert table.read_text().endswith(f"|\n\n{written}\nafter\n"), "the older one is replaced"
+    assert set(SAFEGUARDS) == noticed
 
 
 @pytest.mark.parametrize("name", SAFEGUARDS)
