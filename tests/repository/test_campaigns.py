@@ -1,17 +1,16 @@
-"""A test or ``make test-campaigns`` runs each campaign that CI has the programs for."""
-
-import re
+"""A test or the nightly tier runs each campaign that CI has the programs for."""
 
 import pytest
 
+from dev.tools import TOOLS
 from tests.repository.sources import ROOT
 
 FOLDER = ROOT / "dev" / "campaigns"
+NIGHTLY = TOOLS["test-campaigns"]
 RUN_BY_TESTS = {
     "bit_flips": "system/campaigns/test_bit_flips.py",
     "crash_points": "system/campaigns/test_crash_points.py",
     "exactly_once": "system/campaigns/test_exactly_once.py",
-    "imports": "system/campaigns/test_imports.py",
     "jobs": "system/campaigns/test_jobs.py",
     "mirror.verdicts": "tools/addons/mirror/test_campaign.py",
     "schema_changes": "tools/addons/registry/test_sameness.py",
@@ -23,11 +22,8 @@ RUN_BY_TESTS = {
 BY_HAND = ("kubernetes.api_server", "programs.engines")
 STARTED_BY_CAMPAIGNS = {
     "exactly_once.loops",
-    "imports.program",
-    "one_of_many.worker",
     "ordinary_life.consumer",
     "sinks.loops",
-    "uneventful_day.applications",
 }
 
 
@@ -37,7 +33,7 @@ def test_each_campaign_is_scheduled():
         for file in FOLDER.rglob("*.py")
         if file.stem == "__main__" or '__name__ == "__main__"' in file.read_text()
     }
-    nightly = re.findall(r"^\t\$\(CAMPAIGN\)\.(\S+)", (ROOT / "Makefile").read_text(), re.MULTILINE)
+    nightly = [step.split()[0].removeprefix("dev.campaigns.") for step in NIGHTLY.steps]
     assert programs == {*nightly, *RUN_BY_TESTS, *STARTED_BY_CAMPAIGNS, *BY_HAND}
 
 

@@ -120,7 +120,7 @@ def test_the_page_names_every_release_and_documented_module() -> None:
 
 @pytest.mark.process
 def test_type_checkers_see_the_same_exports() -> None:
-    assert formatted(exports(), EXPORTS) == EXPORTS.read_text(), "run `make facade`"
+    assert formatted(exports(), EXPORTS) == EXPORTS.read_text(), "run `make docs`"
 
 
 async def test_plumbing_stays_callable_with_a_warning() -> None:

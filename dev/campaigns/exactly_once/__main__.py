@@ -1,4 +1,4 @@
-"""Run each application while brokers and the application are killed: ``make exactly-once``."""
+"""Run each application while brokers and the application are killed."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from dev.campaigns.runner import conduct
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="make exactly-once", description=__doc__)
+    parser = argparse.ArgumentParser(prog="make tool NAME=exactly-once", description=__doc__)
     parser.add_argument(
         "--seconds", type=float, default=300.0, help="duration for each application"
     )

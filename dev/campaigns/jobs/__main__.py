@@ -1,4 +1,4 @@
-"""Check that no job is lost, and none is given up without a reason: ``make jobs``."""
+"""Check that no job is lost, and none is given up without a reason: ``make tool NAME=jobs``."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def campaign(options: argparse.Namespace, folder: Path) -> list[str]:
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(prog="make jobs", description=__doc__)
+    parser = argparse.ArgumentParser(prog="make tool NAME=jobs", description=__doc__)
     parser.add_argument("--jobs", type=int, default=10_000)
     parser.add_argument("--rounds", type=int, default=4, help="how often each fault strikes")
     parser.add_argument("--long", type=float, default=150.0, help="seconds that long jobs take")

@@ -1,4 +1,4 @@
-"""Debezium copies a table of PostgreSQL through Kafka Connect while brokers die: ``make debezium``.
+"""Debezium copies a table of PostgreSQL through Kafka Connect while brokers die.
 
 The worker and the connector have the settings in docs/guides/kafka-connect.md. Each broker is
 killed in turn while rows are written, and every change has to arrive before that broker comes back.
@@ -176,6 +176,6 @@ def campaign(folder: Path, *, exactly_once: bool) -> list[str]:
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(prog="make debezium", description=__doc__)
+    parser = argparse.ArgumentParser(prog="make tool NAME=debezium", description=__doc__)
     parser.add_argument("--exactly-once", action="store_true", help="write with transactions")
     sys.exit(conduct(partial(campaign, exactly_once=parser.parse_args().exactly_once)))

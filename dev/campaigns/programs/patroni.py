@@ -1,4 +1,4 @@
-"""Patroni keeps two PostgreSQL servers with Pegel in the place of etcd: ``make patroni``.
+"""Patroni keeps two PostgreSQL servers with Pegel in the place of etcd: ``make tool NAME=patroni``.
 
 Patroni has its default settings, and is given the address of one broker. The primary has to stay
 while each broker is killed in turn, and the replica has to take over once the primary is killed.
@@ -126,7 +126,7 @@ def campaign(folder: Path, *, program: str) -> list[str]:
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(prog="make patroni", description=__doc__)
+    parser = argparse.ArgumentParser(prog="make tool NAME=patroni", description=__doc__)
     parser.add_argument(
         "--patroni", default="patroni", help="the program, if it is not on the PATH"
     )

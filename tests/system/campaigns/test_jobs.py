@@ -86,7 +86,7 @@ def test_the_judge_notices_what_is_wrong() -> None:
 @pytest.mark.nightly
 @pytest.mark.process
 def test_the_service_of_the_guide_outlasts_an_outage(tmp_path: Path) -> None:
-    """``make jobs`` does this with an outage of a minute."""
+    """``make tool NAME=jobs`` does this with an outage of a minute."""
     assert survive_outage(tmp_path, orders=10, seconds=0.0) >= 10
 
 

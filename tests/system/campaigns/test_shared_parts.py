@@ -5,7 +5,6 @@ from __future__ import annotations
 import itertools
 import tempfile
 import threading
-from contextlib import nullcontext
 from random import Random
 from unittest.mock import AsyncMock, MagicMock, Mock
 
@@ -14,8 +13,6 @@ import pytest
 import pegel
 from dev.campaigns import runner
 from dev.campaigns.exactly_once.expected import copied, counted, joined
-from dev.campaigns.one_of_many import __main__ as one_of_many
-from dev.campaigns.one_of_many.journal import STEPS, Entry
 from dev.campaigns.runner import Fault, conduct, disturb, in_background, until
 from dev.campaigns.shared_state import __main__ as shared_state
 from dev.campaigns.writer import Batch, Writer
@@ -62,25 +59,6 @@ def test_a_writer_whose_transactions_all_fail_does_not_pass():
         writer.writing(client),
     ):
         until(lambda: client.producer.called, "the writer has tried", pause=0.001)
-
-
-@pytest.mark.parametrize(
-    ("acknowledged", "written", "finding"),
-    [
-        (0, 0, "no copy has completed a run"),
-        (0, STEPS, "no copy has reported an acknowledgement"),
-        (STEPS + 2, STEPS, f"2 acknowledged records are lost, the first is {Entry(1, 'a', 1, 0)}"),
-    ],
-)
-def test_copies_that_complete_no_run_or_lose_the_last_records_do_not_pass(
-    monkeypatch, tmp_path, acknowledged, written, finding
-):
-    steps = [Entry(1, "a", *divmod(number, STEPS)) for number in range(2 * STEPS)]
-    copies = Mock(acknowledged=lambda: steps[:acknowledged], written=lambda: steps[:written])
-    monkeypatch.setattr(one_of_many, "LocalCluster", MagicMock())
-    monkeypatch.setattr(one_of_many, "running_copies", lambda *_: nullcontext(copies))
-    monkeypatch.setattr(one_of_many, "disturb", Mock())
-    assert one_of_many.campaign(Mock(seed=0), tmp_path) == [finding]
 
 
 @pytest.mark.parametrize(

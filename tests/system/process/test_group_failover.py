@@ -1,8 +1,9 @@
-"""A group of eight librdkafka consumers while its coordinator is killed, with real processes."""
+"""A group of eight librdkafka consumers while its coordinator fails, with real processes."""
 
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Callable
 
 import pytest
@@ -113,9 +114,15 @@ def coordinator(bootstrap: str) -> int:
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)
-def test_the_coordinator_is_killed_while_a_group_of_eight_consumes_with_librdkafka(
-    protocol: str,
-) -> None:
+def test_the_coordinator_is_killed_while_a_group_of_eight_consumes_with_librdkafka(protocol):
+    _run(protocol, _kill_and_check)
+
+
+def test_a_pause_of_all_nodes_and_a_rolling_restart_cause_no_rebalance_and_no_repeat():
+    _run("classic", _pause_and_restart)
+
+
+def _run(protocol, disturb):
     with LocalCluster(brokers=3) as cluster:
         admin = AdminClient(librdkafka(cluster.bootstrap))
         topic = NewTopic(TOPIC, MEMBERS, 3, config={"min.insync.replicas": "2"})
@@ -126,7 +133,8 @@ def test_the_coordinator_is_killed_while_a_group_of_eight_consumes_with_librdkaf
             member.start()
         try:
             with writer:
-                _kill_and_check(cluster, writer, members)
+                _wait_for_commits(members)
+                disturb(cluster, writer, members)
         finally:
             for member in members:
                 member.finish()
@@ -147,7 +155,7 @@ def _went_on(writer: ConfluentLoad, members: list[Member]) -> Callable[[], bool]
     )
 
 
-def _kill_and_check(cluster: LocalCluster, writer: ConfluentLoad, members: list[Member]) -> None:
+def _wait_for_commits(members):
     wait_until(
         lambda: all(len(m.assigned) == 1 for m in members), "each has a partition", pause=0.05
     )
@@ -156,6 +164,26 @@ def _kill_and_check(cluster: LocalCluster, writer: ConfluentLoad, members: list[
         "each has committed",
         pause=0.05,
     )
+
+
+def _pause_and_restart(cluster, writer, members):
+    assignments = [m.assignments for m in members]
+    for node in cluster.nodes:
+        cluster.pause(node)
+    time.sleep(1.6)  # longer than a lease
+    for node in cluster.nodes:
+        cluster.resume(node)
+    wait_until(_went_on(writer, members), "work goes on after the pause", pause=0.05)
+    assert [failure for m in members for failure in m.failures] == []
+    for node in cluster.nodes:
+        cluster.terminate(node)
+        cluster.restart(node)
+        wait_until(_went_on(writer, members), "work goes on after a restart", pause=0.05)
+    assert [m.assignments for m in members] == assignments
+    assert all(len(set(read)) == len(read) for m in members for read in m.taken.values())
+
+
+def _kill_and_check(cluster: LocalCluster, writer: ConfluentLoad, members: list[Member]) -> None:
     assignments = [m.assignments for m in members]
     before = {p: m.committed[p] for m in members for p in m.assigned}
     assert len(before) == MEMBERS

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sized
 from typing import Any, cast
+from unittest.mock import Mock
 
 from pegel.admin.types import BrokerDescription, ClusterDescription, TopicDescription
 from pegel.client import AsyncClient
 from pegel.errors import PegelError, UnsupportedFeatureError
 from pegel.runtime.clock import RealClock
-from pegel_tools.addons.page.live import Live
+from pegel_tools.addons.page.live import Live, event
 
 
 class _Cluster:
@@ -112,4 +114,22 @@ async def test_who_looks_on_hears_when_no_controller_leads() -> None:
     assert viewer is not None
     viewer.on_reader(browser)
     await browser.hear(b'"undecided":"no controller leads, so a broker that fails is not')
+    await live.close()
+
+
+async def test_an_open_page_keeps_only_recent_updates_and_nothing_for_each_browser() -> None:
+    clock = Mock(now=0.0, wall_ms=lambda: 0)
+    clock.monotonic = lambda: clock.now
+    live = Live(Mock(side_effect=PegelError("no broker")), clock)
+
+    def size_after(seconds):
+        for _ in range(seconds):
+            clock.now += 1
+            live.join(browser := _Browser())
+            live._send(event(now=0))
+            live.poll(-1)
+            live.leave(browser)
+        return sum(len(value) for value in vars(live).values() if isinstance(value, Sized))
+
+    assert size_after(100) == size_after(1000)
     await live.close()

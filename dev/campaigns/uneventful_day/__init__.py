@@ -1,1 +1,0 @@
-"""Ordinary events with ordinary clients, compared with an earlier release."""
