@@ -1,4 +1,4 @@
-"""Makes sure that the real programs of ``make test-real`` are there.
+"""Makes sure that the real programs of ``make tool NAME=test-real`` are there.
 
 ``python -m dev.install_programs java prometheus browser`` takes the markers of the tests that need
 them. It fetches what needs no privileges, and says what else has to be installed.

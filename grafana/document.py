@@ -63,9 +63,8 @@ _COMPARED = """\
 For a cluster with three brokers and two consumer groups, it exports every series that
 kafka_exporter {0.version} exports, with the same value: {0.series} series with {0.names} names.
 Only the metric for groups in ZooKeeper is missing. `lag_records`, lag in seconds, rates, the time
-to catch up and the `pegel_exporter_` metrics exist only here. `make check-monitoring` compares the
-two if Go is installed. The last recorded run of that comparison was on 2026-11-24, at commit
-`e3ad7609`; the exporter has changed since."""
+to catch up and the `pegel_exporter_` metrics exist only here.
+`make tool NAME=check-monitoring` compares the two if Go is installed."""
 
 # Labels that grow with what a node hosts, and how many of their combinations are shown.
 _GROWING = (

@@ -89,7 +89,7 @@ _EXPORTS = {
     "OpenTelemetry": "pegel.addons.tracing.opentelemetry",
 }
 
-if TYPE_CHECKING:  # `make facade` writes the table out for tools that only read code
+if TYPE_CHECKING:  # `make docs` writes the table out for tools that only read code
     from pegel._exports import *  # noqa: F403
 
     __version__: str

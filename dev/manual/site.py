@@ -1,4 +1,4 @@
-"""Builds the manual as a site with Zensical, and fails on any broken link: ``make site``.
+"""Builds the manual as a site with Zensical, and fails on any broken link: ``make tool NAME=site``.
 
 The pages are written to be read in the repository, so they link to files outside ``docs``. The
 generator gets a copy of them that includes those files. The index decides the navigation.

@@ -1,4 +1,4 @@
-"""``make aged``: its history, its gauges and its verdict, and the whole run at a small scale."""
+"""The aged cluster: its history, its gauges and its verdict, and the whole run at a small scale."""
 
 from __future__ import annotations
 

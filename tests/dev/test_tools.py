@@ -3,14 +3,43 @@
 from __future__ import annotations
 
 import re
+import subprocess
 from importlib.util import find_spec
 
-from dev.__main__ import TOOLS, main
+import pytest
+
+from dev.__main__ import main
+from dev.tools import TOOLS, Tool
 from tests.repository.sources import ROOT
 
 
-def test_each_tool_has_a_module():
-    assert [name for name, tool in TOOLS.items() if not find_spec(tool.command.split()[0])] == []
+def test_each_step_runs_a_module():
+    steps = [step for tool in TOOLS.values() for step in tool.commands({})]
+    modules = {next(word for word in step if "=" not in word) for step in steps}
+    assert [module for module in modules if not find_spec(module)] == []
+
+
+def test_a_step_reads_variables():
+    tool = Tool("", "m --rounds {ROUNDS:-20} {KAFKA:+--kafka} {ONLY:-} -m 'a or b'")
+    assert tool.commands({}) == [["m", "--rounds", "20", "-m", "a or b"]]
+    assert tool.commands({"ROUNDS": "5", "KAFKA": "1", "ONLY": "x y"}) == [
+        ["m", "--rounds", "5", "--kafka", "x", "y", "-m", "a or b"]
+    ]
+
+
+def test_a_limit_that_a_tool_would_ignore_is_refused(monkeypatch, capsys):
+    monkeypatch.setenv("GIVEN_LIMITS", " MINUTES SEEDS ")
+    assert main("soak") == 2
+    assert "soak does not read SEEDS." in capsys.readouterr().err
+
+
+@pytest.mark.process
+def test_a_tool_that_is_also_a_target_is_run_with_its_arguments():
+    names = re.search(r"^TOOL_TARGETS :=((?:.*\\\n)*.*)", (ROOT / "Makefile").read_text(), re.M)
+    assert set(names[1].split()) - {"\\"} <= TOOLS.keys()
+    command = ["make", "--dry-run", "soak", "MINUTES=1", "ARGS=--json"]
+    printed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
+    assert re.search(r"GIVEN_LIMITS=' *MINUTES *' exec \S+ -m dev soak --json", printed)
 
 
 def test_a_missing_or_wrong_name_lists_the_tools(capsys):

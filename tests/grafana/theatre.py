@@ -1,7 +1,7 @@
 """A running cluster under load with a real Prometheus, in which tests cause problems.
 
 Times in the rules are divided by ``SPEED``. All scenarios together take minutes, so they run only
-in ``make check-monitoring``.
+in ``make tool NAME=check-monitoring``.
 """
 
 from __future__ import annotations

@@ -1,1 +1,1 @@
-"""``make aged``: a cluster with a long history, tested under load and faults."""
+"""``make tool NAME=aged``: a cluster with a long history, tested under load and faults."""

@@ -1,4 +1,4 @@
-"""Transactions of other clients, with Apache Kafka and Pegel at the same time: ``make clients``.
+"""Transactions of other clients, with Apache Kafka and Pegel at the same time.
 
 A program runs each of ``client_results.SCENARIOS`` with its client, and prints a line for each: the
 scenario, a tab, and "ok" or the client's name for the error. Its arguments are the bootstrap

@@ -1,4 +1,4 @@
-"""Compare the transactions of other clients on Apache Kafka and on Pegel: ``make clients``.
+"""Compare the transactions of other clients on Apache Kafka and on Pegel.
 
 Writes the table in docs/contributing/compatibility.md.
 """
@@ -25,7 +25,7 @@ _KAFKA = {"transaction.abort.timed.out.transaction.cleanup.interval.ms": "500"}
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="make clients", description=__doc__)
+    parser = argparse.ArgumentParser(prog="make tool NAME=clients", description=__doc__)
     parser.add_argument("only", nargs="*", help="clients whose title contains one of these")
     only = parser.parse_args().only
     found = dict(client_results.load()) if only else {}

@@ -1,4 +1,4 @@
-"""The clusters for the tests of our client: Pegel, and Apache Kafka in ``make test-real``.
+"""The clusters for the tests of our client: Pegel, and Apache Kafka with the marker ``java``.
 
 ``PEGEL_TEST_BOOTSTRAP=host:port,…`` names a running cluster of Apache Kafka, or of any other system
 with its protocol. Without it, one broker of Apache Kafka is started.

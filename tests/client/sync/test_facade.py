@@ -54,7 +54,7 @@ CONSTRUCTORS = {"__init__"}
 @pytest.mark.parametrize("facade", FACADES, ids=lambda f: f.name)
 def test_the_files_are_as_generated(facade) -> None:  # type: ignore[no-untyped-def]
     path = CLIENT / facade.target
-    assert formatted(generate(facade), path) == path.read_text(), "run `make facade`"
+    assert formatted(generate(facade), path) == path.read_text(), "run `make docs`"
 
 
 @pytest.mark.parametrize(("theirs", "ours"), PAIRS, ids=lambda c: c.__name__)
