@@ -30,9 +30,9 @@ from pegel.protocol.schema import Message
 from pegel.runtime.log_events import Event
 from pegel.runtime.steps import Steps
 from pegel.security.acl.rules import Filter, Rule, problem_of_filter
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import stepwise
 from pegel_controller.metadata.rights import kept, key_of, rule_of
 from pegel_controller.rpc.rights_messages import (

@@ -20,8 +20,9 @@ from pegel.protocol.messages.api_versions import (
     ApiVersionsResponse,
 )
 from pegel_broker.handlers import features
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import advertised, handles
+from pegel_broker.handlers.request import Request
 
 # KIP-511: valid names and versions of client software.
 _SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?")

@@ -15,8 +15,8 @@ import logging
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel.runtime.log_events import Event
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import without_holding_up
+from pegel_broker.handlers.request import Request
 from pegel_controller.metadata.records import SecretRenewal
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest
 from pegel_controller.rpc.framing import RpcError

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from pegel.protocol.messages.check_replica import CheckReplicaRequest, CheckReplicaResponse
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 
 
 @handles(CheckReplicaRequest)

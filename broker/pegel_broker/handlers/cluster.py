@@ -8,8 +8,8 @@ from pegel.protocol.messages.describe_cluster import (
     DescribeClusterRequest,
     DescribeClusterResponse,
 )
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.response_fields import (
     ALL_CLUSTER_OPERATIONS,
     OPERATIONS_NOT_ASKED,

@@ -8,8 +8,9 @@ from pegel.protocol.messages.list_config_resources import (
     ListConfigResourcesRequest,
     ListConfigResourcesResponse,
 )
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.metadata.group_configs import groups_with_configs
 from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_GROUP, RESOURCE_TOPIC
 

@@ -20,9 +20,10 @@ from pegel.protocol.messages.describe_configs import (
 from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps
 from pegel_broker.handlers import loggers
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import CONFIGS_COST, stepwise
 from pegel_controller.config import (
     BROKER_CONFIGS,

@@ -13,7 +13,7 @@ from collections.abc import Awaitable
 from pegel.errors import ConnectionFailedError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.schema import Message
-from pegel_broker.handlers.context import Answer, Handler, M, Request
+from pegel_broker.handlers.request import Answer, Handler, M, Request
 
 # The APIs whose responses come from the state of a coordinator.
 COORDINATOR_APIS = frozenset(

@@ -24,9 +24,10 @@ from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.coordinator.feature_levels import consumer_groups_offered
 from pegel_broker.coordinator.group.consumer.group import ConsumerGroup
 from pegel_broker.coordinator.group.consumer.member import ConsumerMember
-from pegel_broker.handlers.context import Answer, Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.group_membership import caller_of, group_response, modern_group
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
 from pegel_broker.handlers.turns import stepwise
 from pegel_controller.metadata import MetadataImage

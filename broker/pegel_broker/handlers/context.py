@@ -1,17 +1,13 @@
-"""What a request handler gets: the client's identity, and the components of the broker."""
+"""The components of the broker, as request handlers see them."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import InitVar, dataclass, field
-from typing import Any, Generic, Protocol, TypeVar, cast
-from uuid import UUID
+from typing import Protocol, TypeVar, cast
 
-from pegel.protocol.messages.produce import ProduceRequest
-from pegel.protocol.schema import Message
 from pegel.runtime import World
-from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.coordinator.feature_levels import Abilities, supported_features
 from pegel_broker.coordinator.group.lost_records import LostRecords
 from pegel_broker.coordinator.group.sessions import MemberConnections
@@ -27,7 +23,6 @@ from pegel_broker.quota.rate import Windows
 from pegel_broker.replication.leader.fetch_session import FetchSessionCache
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.security.authorizer import BrokerAuthorizer
-from pegel_broker.security.sasl.session import SaslSession
 from pegel_controller.config import Value, value_now
 from pegel_controller.metadata import BrokerState, MetadataDelta, MetadataImage
 from pegel_controller.metadata.quotas import kept
@@ -40,8 +35,6 @@ LISTED_AFTER_FENCED = 5.0
 FAILOVER_SECONDS = 0.5
 
 Service = TypeVar("Service", bound=BrokerService)
-M = TypeVar("M", bound=Message)
-M_co = TypeVar("M_co", bound=Message, covariant=True)
 
 
 class Controllers(Protocol):
@@ -185,76 +178,3 @@ class Broker:
             at = self.fenced_at.get(broker_id)
             if not state.fenced or (at is not None and now < at + LISTED_AFTER_FENCED):
                 yield broker_id, state
-
-
-@dataclass(slots=True)
-class Request(Generic[M_co]):
-    """One decoded request. ``version`` determines what the response can contain.
-
-    ``peer`` is the client's host:port. ``session`` is None if the listener does not use SASL;
-    ``principal`` is always set.
-    """
-
-    broker: Broker
-    message: M_co
-    version: int
-    client_id: str | None
-    peer: str
-    session: SaslSession | None = None
-    principal: str = ANONYMOUS
-    listener: str = ""  # the name of the listener it came through
-    # Closes the connection, for a handler that has returned and can no longer raise the error.
-    close: Callable[[Exception], None] | None = None
-    # Whether responses to other requests of the connection are ready, and wait for their turn.
-    holds_up_responses: Callable[[], bool] = bool
-    # For ``stepwise``: runs the rest of this request before any later one of the connection.
-    run_alone: Callable[[Coroutine[Any, Any, Answer]], asyncio.Future[Answer]] = (
-        asyncio.ensure_future
-    )
-    # The names that the gate has found for the message's topic ids.
-    admitted_topics: dict[UUID, str] = field(default_factory=dict)
-
-    def topic_name(self, topic_id: UUID) -> str | None:
-        """The name for a topic id in the message, or None if the client gets UNKNOWN_TOPIC_ID.
-
-        Handlers never look such an id up in the image, which may have gained topics since the
-        rights were checked. The name is valid until the handler pauses or waits: afterwards, the
-        topic may have been deleted, and another one may have its name.
-        """
-        exists = topic_id in self.broker.image.topics_by_id
-        return self.admitted_topics.get(topic_id) if exists else None
-
-    @property
-    def expects_response(self) -> bool:
-        return not (isinstance(self.message, ProduceRequest) and self.message.acks == 0)
-
-    @property
-    def address(self) -> str:
-        """The client's host."""
-        return self.peer.rpartition(":")[0]
-
-    def address_of(self, other: BrokerState) -> tuple[str, int] | None:
-        """The address at which this client can reach a broker, or None.
-
-        As in Kafka, that is the broker's listener with the same name. Clients of the inter-broker
-        listener get the other broker's inter-broker listener, whatever its name; this way, the
-        listener can be replaced in a running cluster.
-        """
-        for name, host, port in other.listeners:
-            if name == self.listener:
-                return host, port
-        if other.listeners and self.listener not in ("", self.broker.listener):
-            return None
-        return other.host, other.port
-
-    @property
-    def is_for_brokers(self) -> bool:
-        """Whether it may use inter-broker requests; without authentication, everybody may."""
-        authorizer = self.broker.authorizer
-        if authorizer is not None:
-            return authorizer.acts_for_cluster(self.principal, self.address)
-        return self.session is None or self.session.is_broker
-
-
-Answer = Message | None | asyncio.Future[Message] | Awaitable[Message]
-Handler = Callable[[Request[M]], Answer]

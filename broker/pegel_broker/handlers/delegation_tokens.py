@@ -20,8 +20,8 @@ from pegel.protocol.messages.renew_delegation_token import (
     RenewDelegationTokenResponse,
 )
 from pegel.protocol.schema import Message
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 
 _PRINCIPAL_TYPE = "User"
 _NOBODY = "ANONYMOUS"

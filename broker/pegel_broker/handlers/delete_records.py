@@ -12,8 +12,8 @@ from pegel.protocol.messages.delete_records import (
 )
 from pegel.runtime.steps import listed
 from pegel.runtime.turns import completed
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import WRITE_COST
 
 

@@ -8,9 +8,9 @@ from pegel.protocol.messages.describe_events import (
     DescribeEventsRequest,
     DescribeEventsResponse,
 )
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import without_holding_up
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcError
 

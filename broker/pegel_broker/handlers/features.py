@@ -18,9 +18,10 @@ from pegel.protocol.messages.update_features import (
     UpdateFeaturesRequest,
     UpdateFeaturesResponse,
 )
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.metadata.features import SUPPORTED, Levels, level_of
 from pegel_controller.rpc import feature_messages as m
 

@@ -19,10 +19,10 @@ from pegel.protocol.messages.fetch import (
     NodeEndpoint,
 )
 from pegel_broker.handlers.authorization.gate import read_error
-from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.fetched_topics import FetchedTopics
 from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.leader.fetch_session import Key, SessionError, SessionRequest
 from pegel_broker.replication.results import FetchItem, FetchPlan, Found, PartitionFetchResult

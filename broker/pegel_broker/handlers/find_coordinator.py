@@ -21,8 +21,9 @@ from pegel.runtime.turns import completed
 from pegel_broker.coordinator.manager import internal_topic
 from pegel_broker.coordinator.runtime.kinds import FOR_CLIENTS, TRANSACTIONS, CoordinatorKind
 from pegel_broker.coordinator.transaction.level import transactions_offered
-from pegel_broker.handlers.context import Answer, Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.turns import stepwise
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcError

@@ -14,7 +14,7 @@ from typing import TypeVar
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel.runtime.timeouts import expire_in
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.request import Request
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.channel import ControllerUnavailableError
 from pegel_controller.rpc.framing import RpcError, RpcRefusedError

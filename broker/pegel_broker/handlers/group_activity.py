@@ -18,8 +18,9 @@ from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.registry import is_of_addon
 from pegel_broker.coordinator.group.sessions import MemberConnections, Session
 from pegel_broker.coordinator.group.waits import Wait
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import stepwise
 
 

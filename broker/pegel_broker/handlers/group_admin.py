@@ -25,9 +25,10 @@ from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
 from pegel_broker.coordinator.group.classic.states import State
 from pegel_broker.coordinator.group.registry import Group, state_of, type_of
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.group_membership import ask_group
 from pegel_broker.handlers.registry import delete_addon_group, handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
 from pegel_broker.handlers.turns import stepwise
 

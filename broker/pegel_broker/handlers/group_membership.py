@@ -24,9 +24,10 @@ from pegel_broker.coordinator.group.modern.group import ModernGroup
 from pegel_broker.coordinator.group.shard import GroupShard
 from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment
 from pegel_broker.coordinator.runtime.kinds import GROUPS
-from pegel_broker.handlers.context import Answer, Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.replies import Respond, coordinator_response
+from pegel_broker.handlers.request import Answer, Request
 
 G = TypeVar("G", bound=ModernGroup[Any])
 # From this version of SyncGroup on, members send the protocol name (KIP-559).

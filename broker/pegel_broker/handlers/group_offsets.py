@@ -47,9 +47,10 @@ from pegel_broker.coordinator.group.records import OffsetCommitValue
 from pegel_broker.coordinator.group.shard import GroupShard, OffsetToCommit
 from pegel_broker.coordinator.lost_ends.offsets import OffsetCheck, StoredOffsets
 from pegel_broker.coordinator.runtime.runtime import coordinator_error
-from pegel_broker.handlers.context import Answer, Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.group_membership import group_response
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.response_fields import partition_errors
 from pegel_broker.handlers.turns import stepwise
 from pegel_controller.config.kinds import LONG_MAX

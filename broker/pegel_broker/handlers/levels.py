@@ -7,8 +7,8 @@ from operator import attrgetter
 
 from pegel.protocol.messages.describe_levels import DescribeLevelsRequest, DescribeLevelsResponse
 from pegel.runtime.steps import Steps
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import stepwise
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica

@@ -18,8 +18,9 @@ from pegel.protocol.messages.describe_log_dirs import (
 )
 from pegel.runtime.steps import Steps
 from pegel.runtime.turns import completed
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 
 
 @handles(DescribeLogDirsRequest)

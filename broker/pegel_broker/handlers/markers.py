@@ -23,8 +23,9 @@ from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.lost_ends.receipts import Receipt, receipt_key
-from pegel_broker.handlers.context import Answer, Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.turns import WRITE_COST, stepwise
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.results import PartitionProduceResult

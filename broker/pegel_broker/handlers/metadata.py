@@ -33,9 +33,10 @@ from pegel.runtime.steps import Steps
 from pegel.runtime.turns import completed
 from pegel_broker.config.topic_notation import TOPICS_KEY, parse_topics
 from pegel_broker.coordinator.manager import internal_topic
-from pegel_broker.handlers.context import Answer, Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.quota_client import quota_client
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.response_fields import (
     ALL_CLUSTER_OPERATIONS,
     ALL_TOPIC_OPERATIONS,

@@ -10,9 +10,9 @@ from pegel.protocol.messages.describe_nodes import (
     DescribeNodesRequest,
     DescribeNodesResponse,
 )
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import without_holding_up
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.rpc.framing import RpcError, RpcRefusedError
 from pegel_controller.rpc.node_messages import NodesRequest, NodesResponse
 

@@ -20,9 +20,9 @@ from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderTopicResult,
 )
 from pegel.runtime.steps import ELEMENTS_PER_TURN
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.replication.leader.list_offsets import (
     DEBUGGING_CONSUMER,
     EARLIEST,

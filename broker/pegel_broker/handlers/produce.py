@@ -7,6 +7,8 @@ topic ids. From version 12 on, writing to a partition adds it to the transaction
 
 from __future__ import annotations
 
+from typing import Final
+
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import PartitionProduceData, ProduceRequest
 from pegel.protocol.record_batch.batch import HEADER_SIZE, MAGIC, MAGIC_AT, read_header
@@ -14,7 +16,6 @@ from pegel.protocol.record_batch.compression import Codec
 from pegel.runtime.steps import Steps
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.coordinator.transaction_verification import TransactionalProducer
-from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.find_coordinator import NO_TRANSACTIONS
 from pegel_broker.handlers.produce_response import (
     Outcome,
@@ -23,18 +24,20 @@ from pegel_broker.handlers.produce_response import (
     when_acknowledged,
 )
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.turns import BATCH_COST, stepwise
 from pegel_broker.replication.results import PartitionProduceResult
 from pegel_controller.metadata.image import INTERNAL_TOPICS
 
 # Clients with an earlier version could read the batch without knowing its codec (KIP-110).
-ZSTD_FROM = 7
+ZSTD_FROM: Final = 7
 # From this version on, clients do not announce the partitions that they will write to.
-JOINS_FROM = 12
-BY_ID_FROM = 13
+JOINS_FROM: Final = 12
+BY_ID_FROM: Final = 13
 # Kafka's own client id for clients that may write to internal topics.
 ADMIN_CLIENT_ID = "__admin_client"
-_ATTRIBUTES_AT, _TRANSACTIONAL = 22, 0x10
+_ATTRIBUTES_AT: Final = 22
+_TRANSACTIONAL: Final = 0x10
 
 
 @handles(ProduceRequest)

@@ -13,8 +13,8 @@ from pegel.protocol.messages.produce import (
     ProduceResponse,
     TopicProduceResponse,
 )
-from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.refused_clients import note_refused
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.prompt_future import PromptFuture

@@ -15,8 +15,9 @@ from pegel.protocol.messages.init_producer_id import (
 )
 from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch, ProducerIdResult
 from pegel_broker.coordinator.transaction.level import transactions_offered
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.transaction_requests import ask_coordinator, error_for_version
 from pegel_controller.rpc.framing import RpcError
 

@@ -28,9 +28,10 @@ from pegel.protocol.messages.unregister_controller import (
     UnregisterControllerResponse,
 )
 from pegel.protocol.schema import Message
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.forwarding import ELECTION_SECONDS, ask
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.quorum_messages import (
     AddVoterRequest,

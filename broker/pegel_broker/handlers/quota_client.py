@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pegel.protocol.schema import Message
 from pegel_broker.config.principal import ANONYMOUS
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.request import Request
 from pegel_broker.quota.exempt import is_watcher, only_brokers_ask
 from pegel_controller.rpc.quota_messages import QuotaClient
 

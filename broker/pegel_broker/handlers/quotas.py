@@ -26,9 +26,9 @@ from pegel.protocol.messages.describe_throttled import (
     ThrottledClient,
 )
 from pegel.security.acl.hosts import canonical
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.metadata.quotas import ENTITY_TYPES, IP, Entity, quotas
 from pegel_controller.rpc.quota_messages import (
     AlterQuotasRequest,

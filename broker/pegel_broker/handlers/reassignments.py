@@ -21,9 +21,9 @@ from pegel.protocol.messages.unregister_broker import (
     UnregisterBrokerRequest,
     UnregisterBrokerResponse,
 )
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.reassignment_messages import (
     AlterReassignmentsRequest,

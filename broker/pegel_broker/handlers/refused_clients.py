@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.request import Request
 
 # The errors of a broker that may not lead any more, or that does not know the current leader.
 _LEADER_ERRORS = frozenset(

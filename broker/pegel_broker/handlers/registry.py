@@ -8,7 +8,8 @@ from typing import Any
 from pegel.protocol.api_keys import APIS, ApiInfo
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.handlers.confirmed import COORDINATOR_APIS, confirmed
-from pegel_broker.handlers.context import Broker, Handler, M
+from pegel_broker.handlers.context import Broker
+from pegel_broker.handlers.request import Handler, M
 
 # Deletes the group with this id; returns None if the group is not of its kind.
 GroupDeleter = Callable[[Broker, str], Awaitable[ErrorCode | None]]

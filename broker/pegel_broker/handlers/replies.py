@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 from pegel.protocol.schema import Message
 from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment, StateMachine
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
-from pegel_broker.handlers.context import Answer
+from pegel_broker.handlers.request import Answer
 from pegel_broker.replication.prompt_future import PromptFuture
 
 S = TypeVar("S", bound=StateMachine)

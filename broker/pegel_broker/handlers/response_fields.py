@@ -7,7 +7,8 @@ from typing import Any, TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
+from pegel_broker.handlers.request import Request
 
 T = TypeVar("T")
 

@@ -8,8 +8,8 @@ from pegel.protocol.messages.sasl_authenticate import (
     SaslAuthenticateResponse,
 )
 from pegel.protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
-from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.security.sasl.session import token_of
 
 

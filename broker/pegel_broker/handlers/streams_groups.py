@@ -16,8 +16,8 @@ from pegel.protocol.messages.streams_group_heartbeat import (
     StreamsGroupHeartbeatRequest,
     StreamsGroupHeartbeatResponse,
 )
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 
 _OFF = ErrorCode.UNSUPPORTED_VERSION
 NO_STREAMS_GROUPS = (

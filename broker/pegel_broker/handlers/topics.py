@@ -28,10 +28,11 @@ from pegel.protocol.messages.elect_leaders import (
 )
 from pegel.runtime.steps import listed
 from pegel.runtime.turns import completed
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.quota_client import quota_client
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import CONFIGS_COST
 from pegel_controller.config import describe_topic_config
 from pegel_controller.rpc import messages as m

@@ -22,10 +22,11 @@ from pegel_broker.coordinator.group.shard import OffsetToCommit
 from pegel_broker.coordinator.runtime.kinds import GROUPS
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.coordinator.transaction_verification import TransactionalProducer
-from pegel_broker.handlers.context import Answer, Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.group_membership import ask_group
 from pegel_broker.handlers.group_offsets import PartitionKey, known_offsets
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.response_fields import partition_errors
 from pegel_broker.handlers.turns import stepwise
 

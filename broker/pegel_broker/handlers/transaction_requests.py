@@ -33,9 +33,10 @@ from pegel_broker.coordinator.transaction.decisions import ProducerIdAndEpoch, P
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.coordinator.transaction.metadata import EPOCH_PER_TRANSACTION
 from pegel_broker.coordinator.transaction.shard import TransactionShard
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.find_coordinator import ensure_topic
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.metadata.image import INTERNAL_TOPICS, MetadataImage
 
 # From these versions on, clients know PRODUCER_FENCED.

@@ -42,8 +42,9 @@ from pegel_broker.coordinator.transaction.records import by_topic
 from pegel_broker.coordinator.transaction.shard import TransactionShard
 from pegel_broker.coordinator.transaction.states import BY_NAME, IDLE, NAMES
 from pegel_broker.coordinator.transaction.table import TransactionTable
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import stepwise
 from pegel_broker.log.producers.producer_state import ProducerTable
 

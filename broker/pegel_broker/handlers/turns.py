@@ -17,7 +17,7 @@ from collections.abc import Awaitable, Callable
 from pegel.protocol.schema import Message
 from pegel.runtime.steps import Steps
 from pegel.runtime.turns import after_pause, take_turn
-from pegel_broker.handlers.context import Answer, Handler, M, Request
+from pegel_broker.handlers.request import Answer, Handler, M, Request
 
 # What handlers yield for work that takes longer than one element of ``Steps``.
 BATCH_COST = 2  # appending a producer's small batch

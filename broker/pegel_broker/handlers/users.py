@@ -32,9 +32,10 @@ from pegel.protocol.schema import Message
 from pegel.security.scram import MAX_SALT_BYTES, Mechanism, derive_keys
 from pegel_broker.config.principal import BROKER_USER
 from pegel_broker.handlers.broker_secret import renew_secret
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.control.credentials import MAX_CHANGES, TOO_MANY_CHANGES
 from pegel_controller.rpc.credential_messages import (
     AlterCredentialsRequest,

@@ -6,7 +6,7 @@ import asyncio
 import uuid
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
@@ -61,7 +61,7 @@ from pegel_controller.metadata.image import INTERNAL_TOPICS
 
 # A batch is a view of the buffer in which it was received, so it keeps that whole buffer in memory.
 # The batch is therefore copied if the buffer is this many times larger than the batch.
-_PINNED_FACTOR = 4
+_PINNED_FACTOR: Final = 4
 # Large responses are normally sent from their files. Once ``MAX_SENDING_FILES`` files are open for
 # that purpose, further reads go into memory instead. Such reads are limited to this many bytes per
 # partition.

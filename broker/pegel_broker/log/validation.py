@@ -8,7 +8,7 @@ so that no client can store a batch which stops the consumers.
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
@@ -48,10 +48,10 @@ _QUICK_RECORDS = 32_768 if HAS_KERNEL else 2_048
 # A producer sets two attributes: the codec, and whether the batch is transactional. The broker sets
 # all other attributes.
 CODEC_MASK, _CLIENT_ATTRIBUTES, _LOG_APPEND_TIME = 0x07, 0x17, 0x08
-ATTRIBUTES_AT = 22  # The position of the lower byte of a batch's attributes.
+ATTRIBUTES_AT: Final = 22  # The position of the lower byte of a batch's attributes.
 # With this value of compression.type, the producer's codec is kept. Every other value names a
 # codec.
-_KEEP = "producer"
+_KEEP: Final = "producer"
 _CODECS = {
     "uncompressed": Codec.NONE,
     "gzip": Codec.GZIP,

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Hashable, Iterable
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 from uuid import UUID
 
 from pegel.protocol.api_keys import APIS, ApiKey
@@ -52,7 +52,8 @@ _WAITS_FOR_OTHERS = {
     ApiKey.DESCRIBE_EVENTS,
 }
 _EVER = float("inf")
-_FETCH, _SHARE_FETCH = int(ApiKey.FETCH), int(ApiKey.SHARE_FETCH)
+_FETCH: Final = int(ApiKey.FETCH)
+_SHARE_FETCH: Final = int(ApiKey.SHARE_FETCH)
 
 
 class Sender(NamedTuple):

@@ -17,9 +17,9 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
 from pegel.protocol.schema import Message
 from pegel.runtime.log_events import Event
-from pegel_broker.handlers.context import Answer, Handler, Request
 from pegel_broker.handlers.fetched_topics import topics_of
 from pegel_broker.handlers.quota_client import client_id_of, is_exempt, quota_user
+from pegel_broker.handlers.request import Answer, Handler, Request
 from pegel_broker.network.accounting import Accounting
 from pegel_broker.quota.clients import ClientQuotas, Throttle
 from pegel_broker.replication.prompt_future import PromptFuture

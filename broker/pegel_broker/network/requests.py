@@ -6,7 +6,7 @@ import asyncio
 import logging
 from collections.abc import Coroutine
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.codec import (
@@ -20,10 +20,10 @@ from pegel.protocol.schema import Message
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.api_versions import refused
 from pegel_broker.handlers.authorization import gate
-from pegel_broker.handlers.context import Answer, Request
 from pegel_broker.handlers.fetch_items import FetchItems
 from pegel_broker.handlers.oversized import refusal
 from pegel_broker.handlers.registry import advertised
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.network.accounting import ResponseSlot
 from pegel_broker.network.channel import Channel, Pause
 from pegel_broker.network.login import Login
@@ -34,10 +34,13 @@ _log = logging.getLogger("pegel.broker")
 
 # A larger request may have thousands of elements, so it is decoded in one turn of the event loop
 # and handled in another. The size of a produce request says nothing about its elements.
-OWN_TURN_BYTES = 40 << 10
+OWN_TURN_BYTES: Final = 40 << 10
 # At most this many requests wait for that turn, and further ones are handled at once. Decoding is
 # quicker than handling, so a burst would pile up, with megabytes of objects for each request.
 MAX_POSTPONED = 8
+
+_PRODUCE: Final = int(ApiKey.PRODUCE)
+_SASL_HANDSHAKE: Final = int(ApiKey.SASL_HANDSHAKE)
 
 
 class RequestReader:
@@ -47,7 +50,11 @@ class RequestReader:
         self._channel = channel
         self._login = login
         self._responses = responses
-        self._shared = channel.shared
+        self._shared = shared = channel.shared
+        # Compiled code reaches its own attributes several times as fast as those of ``shared``.
+        self._now, self._accounting = shared.now, shared.accounting
+        self._broker, self._listener = shared.broker, shared.listener
+        self._close, self._has_ready_response = channel.close_for, responses.has_ready_response
         self._apis = advertised()
         self._read_fetch_items = FetchItems().read
         # Who sent the last request.
@@ -55,7 +62,7 @@ class RequestReader:
         self._principal = ANONYMOUS
 
     def on_frame(self, frame: memoryview) -> None:
-        size, started = len(frame), self._shared.now()
+        size, started = len(frame), self._now()
         try:
             header = read_request_header(frame)
             self._count(header, size)
@@ -64,8 +71,8 @@ class RequestReader:
                 return
             if (
                 size > OWN_TURN_BYTES
-                and header.api_key != ApiKey.PRODUCE
-                and self._shared.accounting.postponed < MAX_POSTPONED
+                and header.api_key != _PRODUCE
+                and self._accounting.postponed < MAX_POSTPONED
             ):
                 self._postpone(header, message, size, started)
             else:
@@ -122,12 +129,12 @@ class RequestReader:
         response = refusal(header.api_key, header.api_version, reason)
         if response is None:
             raise CloseConnectionError(reason, (header.api_key, ErrorCode.INVALID_REQUEST))
-        self._shared.accounting.on_oversized(reason, self._channel.sender, self._shared.now())
+        self._accounting.on_oversized(reason, self._channel.sender, self._now())
         self._respond_at_once(header, header.api_version, response)
 
     def _respond_at_once(self, header: RequestHeader, version: int, response: Message) -> None:
         """Respond to a request that no handler has seen."""
-        stats, now = self._shared.accounting.by_api[header.api_key], self._shared.now()
+        stats, now = self._accounting.by_api[header.api_key], self._now()
         slot = ResponseSlot(header.correlation_id, version, stats, self._channel.read_at, now)
         self._responses.add(slot, response)
 
@@ -135,9 +142,9 @@ class RequestReader:
 
     def _postpone(self, header: RequestHeader, message: Message, size: int, started: float) -> None:
         """Handle a request once other sockets have been read. Later requests wait behind it."""
-        channel, shared = self._channel, self._shared
-        handle = partial(self._handle_postponed, header, message, size, shared.now() - started)
-        shared.accounting.postponed += 1
+        channel = self._channel
+        handle = partial(self._handle_postponed, header, message, size, self._now() - started)
+        self._accounting.postponed += 1
         channel.hold_request(size)
         channel.time_slice.after_others(
             handle, is_low_priority=channel.is_low_priority, queue_key=channel.queue_key
@@ -146,24 +153,25 @@ class RequestReader:
     def _handle_postponed(
         self, header: RequestHeader, message: Message, size: int, decoding_seconds: float
     ) -> None:
-        self._shared.accounting.postponed -= 1
+        self._accounting.postponed -= 1
         try:
             if not self._channel.is_closed:
                 # The wait counts as time in the queue, not in the handler.
-                self._handle(header, message, size, self._shared.now() - decoding_seconds)
+                self._handle(header, message, size, self._now() - decoding_seconds)
         except Exception as error:
             self._on_failed(error)
         self._channel.release_request(size)
 
     def _handle(self, header: RequestHeader, message: Message, size: int, started: float) -> None:
-        channel, accounting = self._channel, self._shared.accounting
+        channel, accounting = self._channel, self._accounting
         slot = accounting.slot_for(header, message, channel.read_at, started)
         slot.throttled = channel.throttle.seconds_since(channel.read_at)
         if slot.stats is accounting.follower_fetch:
             channel.is_low_priority = False  # every producer waits for followers
         answer = self._call_handler(header, message, size)
-        slot.returned = slot.ready = self._shared.now()
-        if isinstance(message, ProduceRequest):
+        slot.returned = slot.ready = self._now()
+        if header.api_key == _PRODUCE:
+            assert isinstance(message, ProduceRequest)
             if message.topic_data:  # different applications often have the same default client id
                 channel.queue_key = message.topic_data[0].name or message.topic_data[0].topic_id
             if Pause.REQUEST not in channel.pauses:  # otherwise it has more batches to append
@@ -174,24 +182,24 @@ class RequestReader:
             self._responses.add(slot, answer)
 
     def _call_handler(self, header: RequestHeader, message: Message, size: int) -> Answer:
-        channel, shared, session = self._channel, self._shared, self._login.session
-        if session is None and header.api_key == ApiKey.SASL_HANDSHAKE:
+        channel, metering, session = self._channel, self._shared.metering, self._login.session
+        if session is None and header.api_key == _SASL_HANDSHAKE:
             session = self._login.meet_broker(message, channel.peer)
         request = Request(
-            shared.broker,
+            self._broker,
             message,
             header.api_version,
             header.client_id,
             channel.peer,
             session,
             self._principal if session is None else session.principal,
-            shared.listener,
-            channel.close_for,
-            self._responses.has_ready_response,
+            self._listener,
+            self._close,
+            self._has_ready_response,
             partial(self._run_alone, message, size),
         )
-        if shared.metering.quotas.active:
-            return shared.metering.answer(gate.answer, request, size, channel)
+        if metering.quotas.active:
+            return metering.answer(gate.answer, request, size, channel)
         return gate.answer(request)
 
     def _run_alone(
@@ -213,7 +221,7 @@ class RequestReader:
 
     def _await_room(self, message: ProduceRequest, size: int) -> None:
         """Stop reading from a producer if the disk or the checks of batches cannot keep up."""
-        channel, replicas = self._channel, self._shared.broker.replicas
+        channel, replicas = self._channel, self._broker.replicas
         peer = "" if message.transactional_id else channel.peer
         resume = partial(channel.release_request, size)
         if replicas.logs.await_room(resume) or replicas.validation_queue.await_room(peer, resume):

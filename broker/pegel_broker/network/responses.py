@@ -11,7 +11,7 @@ import logging
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from pegel.protocol.codec import (
     encode_response,
@@ -38,8 +38,8 @@ MAX_AHEAD = 1_000
 _RESUME_AT = MAX_IN_FLIGHT // 2
 # A larger response is watched until the kernel has its last byte. A smaller one is sent by the end
 # of this turn of the event loop, unless its client does not read.
-WATCHED_BYTES = 64 << 10
-_IN_MEMORY = frozenset({bytes, bytearray, memoryview})
+WATCHED_BYTES: Final = 64 << 10
+_IN_MEMORY: Final = (bytearray, memoryview, bytes)
 
 
 class ResponseQueue:
@@ -184,7 +184,7 @@ class ResponseQueue:
                 self._encoding = asyncio.create_task(self._encode_in_turns(slot))
                 channel.begin_pause(Pause.RESPONSES)
                 return False
-            if sum(map(len, pieces)) <= WATCHED_BYTES and _IN_MEMORY.issuperset(map(type, pieces)):
+            if _is_small_and_in_memory(pieces):
                 channel.sender.client.sent_bytes += channel.write(pieces)  # type: ignore[arg-type]
                 self._written = channel.unsent_bytes > 0
                 return not self._written
@@ -217,6 +217,15 @@ class ResponseQueue:
             self.send_ready()
         except Exception as error:
             self._channel.close_for_bug(error)
+
+
+def _is_small_and_in_memory(pieces: list[Buffer | Stored]) -> bool:
+    size = 0
+    for piece in pieces:
+        if not isinstance(piece, _IN_MEMORY):
+            return False
+        size += len(piece)
+    return size <= WATCHED_BYTES
 
 
 def _close(handler: Coroutine[Any, Any, Message], _task: asyncio.Future[Message]) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
@@ -11,10 +11,10 @@ from pegel.protocol.schema import Buffer, Stored
 from pegel_broker.log.errors import LogError, RejectedRecordsError
 from pegel_broker.log.results import AppendResult, FindAborted, ReadResult
 
-CONSUMER_ID = -1
-ACKS_NONE = 0
-ACKS_LEADER = 1
-ACKS_ALL = -1
+CONSUMER_ID: Final = -1
+ACKS_NONE: Final = 0
+ACKS_LEADER: Final = 1
+ACKS_ALL: Final = -1
 
 
 class PartitionProduceResult:

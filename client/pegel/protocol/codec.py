@@ -13,14 +13,13 @@ memory. Whatever bytes arrive, the result is a message or one ``ProtocolError``.
 from __future__ import annotations
 
 import struct
-from collections.abc import Iterator, Sequence
-from functools import cache
+from collections.abc import Iterator
 from typing import Final, NamedTuple, TypeVar
 
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.compiler import MAX_TAGGED_FIELDS, ReadArray, stepwise_encoder, struct_codec
 from pegel.protocol.errors import ProtocolError, TooManyElementsError
-from pegel.protocol.messages import REQUESTS
+from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.schema import Buffer, Message, Stored
 from pegel.protocol.wire import Writer, read_unsigned_varint
 
@@ -28,8 +27,8 @@ from pegel.protocol.wire import Writer, read_unsigned_varint
 # ms, at up to 10 µs per element. Requests that clients make for all of their partitions at once are
 # cheaper per element. Pegel's own client puts up to 4,000 partitions into one request: if each has
 # a different topic, these are 8,000 elements.
-MAX_REQUEST_ELEMENTS = 10_000
-MORE_REQUEST_ELEMENTS: dict[int, int] = {
+MAX_REQUEST_ELEMENTS: Final = 10_000
+MORE_REQUEST_ELEMENTS: Final[dict[int, int]] = {
     ApiKey.PRODUCE: 30_000,
     ApiKey.FETCH: 15_000,
     ApiKey.LIST_OFFSETS: 30_000,
@@ -47,7 +46,7 @@ MORE_REQUEST_ELEMENTS: dict[int, int] = {
     ApiKey.CONSUMER_GROUP_HEARTBEAT: 30_000,  # the numbers of partitions hardly count
     ApiKey.WRITE_SHARE_GROUP_STATE: 30_000,
 }
-MAX_RESPONSE_ELEMENTS = 5_000_000
+MAX_RESPONSE_ELEMENTS: Final = 5_000_000
 
 M = TypeVar("M", bound=Message)
 
@@ -58,7 +57,7 @@ _read_int32: Final = struct.Struct(">i").unpack_from
 # With room for the size of the frame.
 _request_head: Final = struct.Struct(">4xhhih").pack
 _response_head: Final = struct.Struct(">4xi").pack
-_API_VERSIONS = int(ApiKey.API_VERSIONS)  # its responses never have tagged fields in the header
+_new_tuple: Final = tuple.__new__  # The constructor of a named tuple would be an interpreted call.
 
 
 class RequestHeader(NamedTuple):
@@ -69,6 +68,42 @@ class RequestHeader(NamedTuple):
     correlation_id: int
     client_id: str | None
     body_offset: int
+
+
+class _Layout:
+    """All that is needed for one version of a message. Looking up each part would cost more."""
+
+    __slots__ = ("decode", "encode", "has_tags", "kind")
+
+    def __init__(self, kind: type[Message], version: int) -> None:
+        self.kind = kind
+        self.encode, self.decode = struct_codec(kind, version)
+        # Whether the header has tagged fields. That of an ApiVersions response never has.
+        is_exception = kind is RESPONSES[ApiKey.API_VERSIONS]
+        self.has_tags = version >= kind.flexible_from and not is_exception
+
+
+_layouts: Final[dict[tuple[type[Message], int], _Layout]] = {}
+# The layouts of the requests that have been received, by API key and version in one number.
+_received: Final[dict[int, _Layout]] = {}
+
+
+def _layout(kind: type[Message], version: int) -> _Layout:
+    layout = _layouts.get((kind, version))
+    if layout is None:
+        layout = _layouts[kind, version] = _Layout(kind, version)
+    return layout
+
+
+def _request_layout(api_key: int, version: int) -> _Layout | None:
+    """Return None for an unknown API or version."""
+    key = (api_key << 16) + version
+    layout = _received.get(key) if version >= 0 else None
+    if layout is None:
+        info = APIS.get(api_key)
+        if info is not None and info.min_version <= version <= info.max_version:
+            layout = _received[key] = _layout(REQUESTS[api_key], version)
+    return layout
 
 
 def encode_request(
@@ -83,10 +118,11 @@ def encode_request(
     name = b"" if client_id is None else client_id.encode()
     length = -1 if client_id is None else len(name)
     writer = Writer(_request_head(cls.api_key, version, correlation_id, length) + name)
-    if version >= cls.flexible_from:
+    layout = _layout(cls, version)
+    if layout.has_tags:
         writer.buffer.append(0)  # no tagged fields
     try:
-        struct_codec(cls, version).encode(message, writer)
+        layout.encode(message, writer)
     except struct.error as error:
         raise ValueError(f"a number does not fit into {cls.__name__}: {error}") from None
     return writer.finish()  # type: ignore[return-value]  # records in requests are in memory
@@ -117,13 +153,12 @@ def read_request_header(frame: memoryview) -> RequestHeader:
             position += length
         elif length != -1:
             raise ProtocolError("client id has a negative length")
-        info = APIS.get(api_key)
-        if info is not None and info.flexible_from <= version <= info.max_version:
+        layout = _request_layout(api_key, version)
+        if layout is not None and layout.has_tags:
             position = skip_tagged_fields(frame, position) if frame[position] else position + 1
     except (struct.error, UnicodeDecodeError, IndexError) as error:
         raise ProtocolError(f"bad request header: {error}") from None
-    # The constructor would be an interpreted call.
-    return tuple.__new__(RequestHeader, (api_key, version, correlation_id, client_id, position))
+    return _new_tuple(RequestHeader, (api_key, version, correlation_id, client_id, position))
 
 
 def skip_tagged_fields(frame: memoryview, position: int) -> int:
@@ -149,13 +184,17 @@ def decode_request(
         ProtocolError: unknown API or version, or bytes that are not a valid request.
     """
     api_key, version, _, _, position = header
-    cls = _request_type(api_key, version)
-    max_elements = MORE_REQUEST_ELEMENTS.get(api_key, MAX_REQUEST_ELEMENTS)
-    decode = struct_codec(cls, version).decode
+    layout = _request_layout(api_key, version)
+    if layout is None:
+        info = APIS.get(api_key)
+        if info is None:
+            raise ProtocolError(f"unknown API key {api_key}")
+        raise ProtocolError(f"{info.name} has no version {version}")
+    cls, max_elements = layout.kind, max_request_elements(api_key)
     try:
         # Extra bytes after a request are ignored, as in Kafka: when librdkafka requests the
         # metadata of all topics, it leaves three bytes of an array's length there.
-        message: Message = decode(frame, position, max_elements, read)[0]
+        message: Message = layout.decode(frame, position, max_elements, read)[0]
     except TooManyElementsError:
         raise TooManyElementsError(
             f"{cls.__name__} v{version}: more array elements than the limit of {max_elements:,}; "
@@ -166,16 +205,6 @@ def decode_request(
     return message
 
 
-@cache
-def _request_type(api_key: int, version: int) -> type[Message]:
-    info = APIS.get(api_key)
-    if info is None:
-        raise ProtocolError(f"unknown API key {api_key}")
-    if not info.min_version <= version <= info.max_version:
-        raise ProtocolError(f"{info.name} has no version {version}")
-    return REQUESTS[api_key]
-
-
 def max_request_elements(api_key: int) -> int:
     """The maximum number of array elements in one request, including nested ones."""
     return MORE_REQUEST_ELEMENTS.get(api_key, MAX_REQUEST_ELEMENTS)
@@ -183,7 +212,7 @@ def max_request_elements(api_key: int) -> int:
 
 def encode_response(
     message: Message, version: int, correlation_id: int, max_structs: int = MAX_RESPONSE_ELEMENTS
-) -> Sequence[Buffer | Stored]:
+) -> list[Buffer | Stored]:
     """Encode a response frame, including its size, as pieces to be sent in order.
 
     ``Stored`` records are included as they are; the first piece is never one.
@@ -191,11 +220,10 @@ def encode_response(
     Raises:
         ManyStructsError: the response's arrays have more than about ``max_structs`` structs.
     """
-    cls = type(message)
-    writer = Writer(_response_head(correlation_id))
-    if version >= cls.flexible_from and cls.api_key != _API_VERSIONS:
+    layout, writer = _layout(type(message), version), Writer(_response_head(correlation_id))
+    if layout.has_tags:
         writer.buffer.append(0)  # no tagged fields
-    struct_codec(cls, version).encode(message, writer, max_structs)
+    layout.encode(message, writer, max_structs)
     return writer.finish()
 
 
@@ -205,7 +233,7 @@ def encode_response_stepwise(
     """Begin to encode a response with many structs. After the last step, finish the writer."""
     cls = type(message)
     writer, is_flexible = Writer(_response_head(correlation_id)), version >= cls.flexible_from
-    if is_flexible and cls.api_key != _API_VERSIONS:
+    if _layout(cls, version).has_tags:
         writer.buffer.append(0)  # no tagged fields
     return writer, stepwise_encoder(cls, version, is_flexible)(message, writer)
 
@@ -228,16 +256,15 @@ def decode_response(response_type: type[M], version: int, frame: memoryview) -> 
     Raises:
         ProtocolError: bytes that are not a valid response.
     """
-    position = 4
-    if version >= response_type.flexible_from and response_type.api_key != _API_VERSIONS:
+    position, layout = 4, _layout(response_type, version)
+    if layout.has_tags:
         try:
             position = skip_tagged_fields(frame, position) if frame[position] else position + 1
         except IndexError:
             raise ProtocolError("a response without its header") from None
     message: M
     try:
-        decode = struct_codec(response_type, version).decode
-        message, position = decode(frame, position, MAX_RESPONSE_ELEMENTS, None)
+        message, position = layout.decode(frame, position, MAX_RESPONSE_ELEMENTS, None)
         if position != len(frame):
             raise ProtocolError(f"{len(frame) - position} bytes after its end")
     except _DECODE_ERRORS as error:

@@ -21,7 +21,8 @@ COPY_BELOW: Final = 1024
 # More ``cheap`` 64-bit numbers than this stay packed: a list of them takes five times the memory.
 LISTED_NUMBERS_MAX: Final = 10_000
 
-_INT32: Final = struct.Struct(">i")
+_int32: Final = struct.Struct(">i").pack
+_write_int32: Final = struct.Struct(">i").pack_into
 _BUFFERS: Final = (bytearray, memoryview, bytes)  # a check is slow for each type that fails
 
 
@@ -53,7 +54,7 @@ class Writer:
         if compact:
             _append_varint(self.buffer, length + 1)
         else:
-            self.buffer += _INT32.pack(length)
+            self.buffer += _int32(length)
 
     def put_records(self, records: Records, compact: bool) -> None:
         """Write their size, as a varint if ``compact``, and then the records."""
@@ -85,7 +86,7 @@ class Writer:
         size = 0
         for piece in done:
             size += len(piece)
-        _INT32.pack_into(first, 0, size - 4)
+        _write_int32(first, 0, size - 4)
         return done
 
     def joined(self) -> bytes:
@@ -127,7 +128,7 @@ def _append_varint(out: bytearray, value: int) -> None:
 
 # Topic ids are repeated in every request, and creating a UUID costs more than the rest of a topic.
 _MAX_KNOWN_UUIDS = 4096
-_known_uuids: dict[bytes, uuid.UUID] = {bytes(16): NULL_UUID}
+_known_uuids: Final[dict[bytes, uuid.UUID]] = {bytes(16): NULL_UUID}
 
 
 def uuid_of(data: bytes) -> uuid.UUID:

@@ -19,7 +19,7 @@ from pegel.protocol.record_batch import encode_batch
 from pegel.security.acl.authorizer import Authorizer
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Pattern, Permission, Resource, Rule
 from pegel_broker.handlers.authorization import gate
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.request import Request
 from pegel_broker.security.authorizer import BrokerAuthorizer
 from pegel_broker.security.errors import CloseConnectionError
 from tests.broker.handlers.structs import build, column, each

@@ -39,7 +39,7 @@ from pegel.protocol.messages.offset_fetch import (
 from pegel.runtime.steps import ELEMENTS_PER_TURN
 from pegel.security.acl.rules import Rule
 from pegel_broker.handlers import acls, configs, metadata, topics
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import CONFIGS_COST
 from pegel_controller.control.controller import Controller
 from pegel_controller.metadata.image import RESOURCE_TOPIC, MetadataImage

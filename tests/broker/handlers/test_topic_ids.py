@@ -19,7 +19,7 @@ from pegel.protocol.schema import Struct
 from pegel.security.acl.rules import Operation, Resource, Right
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.handlers.authorization import gate
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.request import Request
 from tests.broker.handlers.rights import RIGHTS, allow, connected, errors_in
 from tests.broker.handlers.structs import build, column, each
 

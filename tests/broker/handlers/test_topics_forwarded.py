@@ -10,8 +10,8 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import REQUESTS
 from pegel.runtime.clock import RealClock
 from pegel_broker.handlers import topics
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import ControllerMissingError
+from pegel_broker.handlers.request import Request
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.quota_messages import QuotaClient
 from tests.broker.handlers.structs import build, column, each

@@ -21,7 +21,7 @@ from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel_broker.config.node_config import ListenerConfig
 from pegel_broker.config.principal import BROKER
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.request import Request
 from pegel_broker.network.connection import ClientConnection
 from pegel_broker.security.sasl.sasl import BrokerCredentials
 from pegel_controller.metadata import BrokerState

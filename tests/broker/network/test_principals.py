@@ -11,8 +11,8 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel_broker.config.principal import ANONYMOUS, BROKER, principal_of_user
 from pegel_broker.handlers.authorization.gate import answer_here
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handlers
+from pegel_broker.handlers.request import Request
 from tests.broker.network.sasl_requests import SETTINGS, log_in
 
 

@@ -35,8 +35,8 @@ from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.messages.write_txn_markers import WriteTxnMarkersRequest
 from pegel.protocol.schema import Message
 from pegel_broker.config.node_config import ListenerConfig
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.quota_client import is_exempt
+from pegel_broker.handlers.request import Request
 from pegel_broker.network.accounting import ResponseSlot
 from pegel_broker.quota.clients import Throttle
 from pegel_broker.quota.exempt import watcher_id

@@ -6,8 +6,8 @@ import pytest
 
 from dev.simulation.cluster.story import Story, story
 from pegel.protocol.messages.create_topics import CreateTopicsRequest
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import ask
+from pegel_broker.handlers.request import Request
 from pegel_controller.rpc import messages as m
 
 # Maximum extra seconds for one disk job. ``RaftOptions.disk_stall_max`` exceeds two of them.

@@ -12,8 +12,8 @@ from pegel.protocol.messages.restore_records import (
 )
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.compression import CorruptBatchError
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.results import PartitionProduceResult
 from pegel_controller.metadata.image import INTERNAL_TOPICS

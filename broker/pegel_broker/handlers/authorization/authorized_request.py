@@ -7,7 +7,6 @@ response.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping
-from dataclasses import replace
 from functools import cache
 from typing import Any
 from uuid import UUID
@@ -27,7 +26,7 @@ from pegel.security.acl.rules import (
     words,
 )
 from pegel_broker.handlers.authorization.needs import ALTERNATIVELY, NEEDS, Need, NoRightNeeded
-from pegel_broker.handlers.context import Answer, Handler, Request
+from pegel_broker.handlers.request import Answer, Handler, Request
 from pegel_broker.security.authorizer import BrokerAuthorizer
 from pegel_broker.security.errors import CloseConnectionError
 
@@ -117,7 +116,7 @@ class AuthorizedRequest:
         """The handler's response."""
         request = self.request
         if self.message is not request.message:
-            request = replace(request, message=self.message)
+            request = request.with_message(self.message, request.version)
         return self._handler(request)
 
     def refuse(self, operation: Operation, resource: Resource, name: str = CLUSTER_NAME) -> Answer:

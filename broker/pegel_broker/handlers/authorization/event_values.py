@@ -5,7 +5,7 @@ from __future__ import annotations
 from pegel.protocol.messages.describe_events import DescribedEvent, DescribeEventsResponse
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource
 from pegel_broker.handlers.authorization.authorized_request import AuthorizedRequest, after
-from pegel_broker.handlers.context import Answer
+from pegel_broker.handlers.request import Answer
 from pegel_controller.metadata.group_configs import group_of
 from pegel_controller.metadata.history import CONFIG_CHANGED
 from pegel_controller.metadata.quotas import ENTITY_TYPES

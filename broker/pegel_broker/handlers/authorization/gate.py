@@ -8,7 +8,7 @@ request, even if the broker learns of its topic meanwhile: see ``Request.topic_n
 from __future__ import annotations
 
 from functools import cache
-from typing import Any
+from typing import Any, Final
 from uuid import UUID
 
 from pegel.protocol.api_keys import APIS, ApiKey
@@ -20,16 +20,18 @@ from pegel_broker.config.principal import BROKER
 from pegel_broker.handlers.authorization.authorized_request import AuthorizedRequest
 from pegel_broker.handlers.authorization.needs import NEEDS, NoRightNeeded
 from pegel_broker.handlers.authorization.special import SPECIAL
-from pegel_broker.handlers.context import Answer, Broker, Handler, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handlers
+from pegel_broker.handlers.request import Answer, Handler, Request
 
+_HANDLERS: Final = handlers()
 # These requests continue a session, which knows their topics: see ``read_error``.
-_WITH_SESSION = frozenset({ApiKey.FETCH, ApiKey.SHARE_FETCH, ApiKey.SHARE_ACKNOWLEDGE})
+_WITH_SESSION: Final = frozenset({ApiKey.FETCH, ApiKey.SHARE_FETCH, ApiKey.SHARE_ACKNOWLEDGE})
 
 
 def answer(request: Request[Message]) -> Answer:
     """Admit a request to the handler of its API. Every request comes this way."""
-    return admit(request, handlers()[request.message.api_key])
+    return admit(request, _HANDLERS[request.message.api_key])
 
 
 async def answer_here(broker: Broker, message: Message) -> Message:

@@ -7,7 +7,6 @@ need.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import replace
 from typing import Any
 
 from pegel.protocol.api_keys import ApiKey
@@ -24,8 +23,8 @@ from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.coordinator.group.classic.states import join_refused
 from pegel_broker.handlers.authorization.authorized_request import ERRORS, AuthorizedRequest, after
 from pegel_broker.handlers.authorization.event_values import describe_events
-from pegel_broker.handlers.context import Answer
 from pegel_broker.handlers.produce import is_transactional
+from pegel_broker.handlers.request import Answer
 from pegel_broker.handlers.response_fields import OPERATIONS_NOT_ASKED, identity
 from pegel_broker.handlers.transaction_requests import why_none_joins
 from pegel_controller.metadata.image import INTERNAL_TOPICS
@@ -57,7 +56,7 @@ def metadata(asking: AuthorizedRequest) -> Answer:
             topic.name = topic.name or None  # a client that used the id does not learn the name
         if asking.version == 0 and not asking.message.topics:
             # In this version, an empty list would request all topics.
-            asking.request = replace(asking.request, version=1)
+            asking.request = asking.request.with_message(asking.request.message, 1)
     with_cluster = message.include_cluster_authorized_operations
 
     def finish(answer: Any) -> Message:

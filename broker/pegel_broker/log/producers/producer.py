@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
-KEPT_BATCHES = 5
-NO_SEQUENCE = -1
-LAST_SEQUENCE = 2**31 - 1
+KEPT_BATCHES: Final = 5
+NO_SEQUENCE: Final = -1
+LAST_SEQUENCE: Final = 2**31 - 1
 
 
 class ProducedBatch(NamedTuple):

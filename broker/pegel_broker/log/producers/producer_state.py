@@ -359,10 +359,10 @@ def batches_to_apply(run: Run) -> list[int]:
     positions: list[int] = []
     for of_producer in run.producers.values():
         for series in of_producer:
-            if len(series) > KEPT_BATCHES:
-                positions.append(series[0])
-            positions += series[-KEPT_BATCHES:]
-    positions.sort()
+            is_long = len(series) > KEPT_BATCHES
+            positions += [series[0], *series[-KEPT_BATCHES:]] if is_long else series
+    if len(positions) > 1:
+        positions.sort()
     return positions
 
 

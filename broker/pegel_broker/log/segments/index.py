@@ -13,6 +13,7 @@ import operator
 import struct
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable
+from typing import Final
 
 from pegel.protocol.mypyc_support import mypyc_attr
 from pegel.protocol.record_batch.kernel import Run
@@ -22,9 +23,9 @@ Buffer = bytes | bytearray | memoryview
 
 OFFSET_ENTRY = struct.Struct(">ii")
 TIME_ENTRY = struct.Struct(">qi")
-OFFSET_ENTRY_SIZE = 8
-TIME_ENTRY_SIZE = 12
-MAX_RELATIVE_OFFSET = 2**31 - 1
+OFFSET_ENTRY_SIZE: Final = 8
+TIME_ENTRY_SIZE: Final = 12
+MAX_RELATIVE_OFFSET: Final = 2**31 - 1
 # So many saved entries of each index stay in memory, for readers near the log end. By default, they
 # cover at least a megabyte.
 KEPT_ENTRIES = 256

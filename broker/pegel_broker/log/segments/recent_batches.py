@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from bisect import bisect_right
+from typing import Final
 
 from pegel_broker.log.results import Buffer, ReadResult, nothing_before
 from pegel_broker.log.segments.batch_cursor import BatchCursor
 
-_COMPACT_AT = 64
+_COMPACT_AT: Final = 64
 
 
 class RecentBatches:

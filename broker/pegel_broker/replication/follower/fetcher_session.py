@@ -156,7 +156,7 @@ class FetcherSession:
             for known in self.partitions.values():
                 known.asked = None
             self.dirty = dict.fromkeys(self.partitions)
-        keys = list(islice(self.dirty, NAMED_MAX))
+        keys = list(self.dirty if len(self.dirty) <= NAMED_MAX else islice(self.dirty, NAMED_MAX))
         if self.session_id == 0 and len(keys) < len(self.partitions):
             # Move these partitions to the end, so that the next request starts with the others.
             for key in keys:

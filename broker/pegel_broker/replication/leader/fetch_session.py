@@ -10,14 +10,15 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from random import Random
+from typing import Final
 
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.replication.results import FetchItem, Found, PartitionFetchResult
 
-NO_SESSION = 0
-FINAL_EPOCH = -1
-INITIAL_EPOCH = 0
-MAX_SESSION_ID = 0x7FFFFFFF
+NO_SESSION: Final = 0
+FINAL_EPOCH: Final = -1
+INITIAL_EPOCH: Final = 0
+MAX_SESSION_ID: Final = 0x7FFFFFFF
 # Seconds until an unused session may be evicted (Kafka's
 # min.incremental.fetch.session.eviction.ms).
 STALE_AFTER = 120.0

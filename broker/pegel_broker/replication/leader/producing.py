@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch.control import EndMarker
@@ -36,7 +38,7 @@ from pegel_broker.replication.results import (
 CHECK_SECONDS_PER_TURN = 0.02
 # Checks of uncompressed batches below this size are not timed, because such a check takes only
 # about as long as the append.
-_SMALL_BATCH_BYTES = 512
+_SMALL_BATCH_BYTES: Final = 512
 
 
 class ProduceRequests:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass
-from typing import TypeVar
+from typing import Final, TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.mypyc_support import Forwarded
@@ -27,10 +27,10 @@ from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetc
 from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataImage
 
-_UNLIMITED_BYTES = 2**31
+_UNLIMITED_BYTES: Final = 2**31
 # While a consumer waits at the log end, the leader sends each record to the followers at once. A
 # consumer's fetch counts as waiting for at most this many seconds, even if it asks to wait longer.
-EXPEDITE_SECONDS_MAX = 60.0
+EXPEDITE_SECONDS_MAX: Final = 60.0
 # As in Kafka, only these errors name the partition's leader (KIP-951).
 _LEADER_ERRORS = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
 # The reads from disk that are still in progress, keyed by the index of their result.

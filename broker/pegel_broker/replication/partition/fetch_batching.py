@@ -9,13 +9,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from typing import Final
 
 from pegel.runtime import Clock
 
 BATCHING_SECONDS = 0.010
 # Records that total at least this many bytes are sent at once, because holding them back to form a
 # larger response would save nothing.
-ENOUGH_BYTES = 64 * 1024
+ENOUGH_BYTES: Final = 64 * 1024
 
 
 class FetchBatching:

@@ -6,6 +6,7 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Callable, Iterable
+from typing import Final
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
@@ -37,7 +38,7 @@ _log = logging.getLogger("pegel.broker")
 # Seconds for which a consumer may read from a follower before it asks the leader again. The value
 # matches metadata.max.age.ms, because Kafka's clients return to the leader when their metadata is
 # this old.
-FOLLOWER_READ_SECONDS = 300.0
+FOLLOWER_READ_SECONDS: Final = 300.0
 # A consumer that got a response is expected to fetch again within this many seconds.
 NEXT_FETCH_SECONDS = 0.2
 # A consumer's fetch, a ListOffsets request or a DeleteRecords request waits at most this many
@@ -45,7 +46,7 @@ NEXT_FETCH_SECONDS = 0.2
 CATCH_UP_SECONDS = 0.1
 # A partition counts as in use for this long after a write. Such a partition will probably be
 # written to again soon, so its producers would notice a slow role change.
-IN_USE_MS = 5_000
+IN_USE_MS: Final = 5_000
 
 
 class QuietReader:

@@ -10,7 +10,7 @@ import struct
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-import crc32c
+from crc32c import crc32c
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.compression import Buffer, Codec, CorruptBatchError
@@ -31,6 +31,8 @@ NO_SEQUENCE: Final = -1
 NO_TIMESTAMP: Final = -1
 
 HEADER: Final = struct.Struct(">qiibIhiqqqhii")
+_unpack_header: Final = HEADER.unpack_from
+_new_tuple: Final = tuple.__new__  # The constructor of a named tuple would be an interpreted call.
 _LENGTH: Final = struct.Struct(">i")
 _OFFSET: Final = struct.Struct(">q")
 _CRC: Final = struct.Struct(">I")
@@ -162,7 +164,7 @@ def read_header(buffer: Buffer, position: int = 0) -> BatchHeader:
     """
     if len(buffer) - position < HEADER_SIZE:
         raise corrupt(f"a batch header takes {HEADER_SIZE} bytes, {len(buffer) - position} left")
-    return tuple.__new__(BatchHeader, HEADER.unpack_from(buffer, position))
+    return _new_tuple(BatchHeader, _unpack_header(buffer, position))
 
 
 def iter_batches(buffer: Buffer, position: int = 0) -> Iterator[tuple[int, BatchHeader]]:
@@ -173,7 +175,7 @@ def iter_batches(buffer: Buffer, position: int = 0) -> Iterator[tuple[int, Batch
     """
     end = len(buffer)
     while end - position >= HEADER_SIZE:
-        header = tuple.__new__(BatchHeader, HEADER.unpack_from(buffer, position))
+        header = _new_tuple(BatchHeader, _unpack_header(buffer, position))
         if header.batch_length < HEADER_SIZE - LENGTH_OVERHEAD:
             raise corrupt(f"a batch of {header.batch_length} bytes at {position}")
         size = header.batch_length + LENGTH_OVERHEAD
@@ -196,7 +198,7 @@ def whole_batches_size(buffer: Buffer, position: int = 0) -> int:
 
 def compute_crc(buffer: Buffer, position: int, size: int) -> int:
     """CRC-32C of a batch of ``size`` bytes at ``position`` (from the attributes to its end)."""
-    return crc32c.crc32c(memoryview(buffer)[position + CHECKSUM_FROM : position + size])
+    return crc32c(memoryview(buffer)[position + CHECKSUM_FROM : position + size])
 
 
 def check_crc(buffer: Buffer, position: int, header: BatchHeader) -> None:

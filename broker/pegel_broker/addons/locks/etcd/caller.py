@@ -18,7 +18,8 @@ from pegel.protocol.schema import Message
 from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
 from pegel_broker.handlers.authorization import gate
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
+from pegel_broker.handlers.request import Request
 from pegel_broker.network.metering import Metering
 
 CLIENT_ID = "http"

@@ -28,9 +28,9 @@ from pegel_broker.addons.locks.handlers.state_messages import (
 )
 from pegel_broker.addons.locks.handlers.state_reads import read_current
 from pegel_broker.addons.locks.handlers.state_rights import StateRights, check_rights
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import ControllerMissingError, without_holding_up
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.addons.locks.checks import (
     StateError,
     check_offered,

@@ -16,7 +16,7 @@ from pegel.protocol.messages.state_transaction import StateOperation as Operatio
 from pegel.protocol.schema import Message
 from pegel.protocol.shared_state import lock_of
 from pegel_broker.addons.locks.handlers.state_rights import StateRights
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.request import Request
 from pegel_controller.addons.locks.checks import (
     StateError,
 )

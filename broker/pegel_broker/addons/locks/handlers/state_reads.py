@@ -29,7 +29,7 @@ from pegel_broker.addons.locks.pacing import (
     SmallReadPacing,
     cost_of,
 )
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.request import Request
 from pegel_controller.addons.locks.checks import (
     StateError,
     check_read,

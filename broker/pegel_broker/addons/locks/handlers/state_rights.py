@@ -15,7 +15,7 @@ from pegel.protocol.fixed_texts import missing_right_text
 from pegel.protocol.schema import Message
 from pegel.protocol.shared_state import OperationKind, resource_of
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource, Right, words
-from pegel_broker.handlers.context import Request
+from pegel_broker.handlers.request import Request
 from pegel_controller.addons.locks.checks import StateError
 from pegel_controller.addons.locks.messages import ChangeStateRequest
 from pegel_controller.addons.locks.transaction import Sees

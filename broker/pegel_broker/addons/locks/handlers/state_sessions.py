@@ -21,9 +21,9 @@ from pegel_broker.addons.locks.pacing import (
     SLICE,
     cost_of,
 )
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.forwarding import ControllerMissingError, without_holding_up
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.addons.locks.checks import (
     StateError,
     check_offered,

@@ -25,8 +25,9 @@ from pegel_broker.addons.locks.handlers.state_reads import is_large, read
 from pegel_broker.addons.locks.handlers.state_rights import StateRights, check_rights, refuse
 from pegel_broker.addons.locks.pacing import SLICE, SmallReadPacing, cost_of
 from pegel_broker.addons.locks.watches import Ranges
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_controller.addons.locks.checks import StateError, check_offered, check_transaction
 from pegel_controller.addons.locks.messages import ChangeStateRequest
 from pegel_controller.addons.locks.shared_state import (

@@ -35,9 +35,9 @@ from pegel_broker.addons.queues.leader.sessions import (
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.handlers.authorization.gate import read_error
-from pegel_broker.handlers.context import Request
 from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.response_fields import leader_endpoints
 
 # Acquire whole batches, even if they have more records than asked for.

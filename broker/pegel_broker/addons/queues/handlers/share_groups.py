@@ -27,10 +27,11 @@ from pegel_broker.addons.queues.group.groups import JOINS, ShareGroupMembers
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
-from pegel_broker.handlers.context import Answer, Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.find_coordinator import ensure_topic
 from pegel_broker.handlers.group_membership import ask_group, caller_of, modern_group
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.response_fields import ALL_GROUP_OPERATIONS, OPERATIONS_NOT_ASKED
 from pegel_broker.handlers.turns import stepwise
 from pegel_controller.metadata import MetadataImage

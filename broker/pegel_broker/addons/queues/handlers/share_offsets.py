@@ -25,9 +25,10 @@ from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.coordinator.group.shard import GroupShard
 from pegel_broker.coordinator.runtime.effects import Effects, Handle, Moment
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.group_membership import Operation, ask_group, modern_group
 from pegel_broker.handlers.registry import deletes_groups, handles
+from pegel_broker.handlers.request import Request
 
 T = TypeVar("T")
 _LATEST = -1

@@ -16,8 +16,9 @@ from pegel.protocol.schema import Message
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import SharePartitionKey
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 
 
 @handles(DescribeSharePartitionsRequest)

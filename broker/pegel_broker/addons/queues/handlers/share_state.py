@@ -28,8 +28,9 @@ from pegel_broker.addons.queues.state.records import (
 from pegel_broker.addons.queues.state.shard import ShareStateShard, StateResult
 from pegel_broker.coordinator.runtime.effects import Effects, Moment
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
-from pegel_broker.handlers.context import Broker, Request
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
+from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import WRITE_COST
 
 # With the moment, the key, the partition's part of the request, and who waits.
