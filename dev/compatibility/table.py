@@ -76,46 +76,26 @@ def failures(found: Found) -> list[str]:
 
 
 def fill(page: str, found: Found) -> str:
-    """Fills in ``page``: what works everywhere, the table of the rest, and the error messages."""
+    """Fills in ``page``'s table. Tests with the same results on all systems share a row."""
     things = list(dict.fromkeys(thing for outcomes in found.values() for thing in outcomes))
-    things.sort(key=_group)
-    everywhere = [
-        thing
-        for thing in things
-        if all(outcomes.get(thing) == WORKS for outcomes in found.values())
-    ]
-    notes: dict[str, int] = {}
+    alike: dict[tuple[str, ...], list[str]] = {}
+    for thing in sorted(things, key=_group):
+        results = tuple(_cell(outcomes.get(thing)) for outcomes in found.values())
+        alike.setdefault(results, []).append(thing.replace("|", "\\|"))
+    rows = [[*found, "tests"], ["---"] * (len(found) + 1)]
+    for results in sorted(alike, key=lambda results: -results.count("yes")):
+        rows.append([*results, "; ".join(alike[results])])
+    return page.replace("<table>", "\n".join(f"| {' | '.join(row)} |" for row in rows))
 
-    def cell(outcome: Outcome | None) -> str:
-        if outcome is None:
-            return "–"
-        if not outcome.words:
-            return "yes"
-        number = notes.setdefault(outcome.words, len(notes) + 1)
-        return f"no ({number})" if outcome.refused else f"**fails** ({number})"
 
-    rows = [["", *found], ["---"] * (len(found) + 1)]
-    for thing in things:
-        if thing not in everywhere:
-            rows.append([_cell_text(thing), *(cell(o.get(thing)) for o in found.values())])
-    filled = {
-        "<everywhere>": "\n".join(f"- {thing}" for thing in everywhere),
-        "<table>": "\n".join(f"| {' | '.join(row)} |" for row in rows),
-        "<words>": "\n".join(f"{number}. {_escaped(text)}" for text, number in notes.items()),
-    }
-    for place, text in filled.items():
-        page = page.replace(place, text)
-    return page
+def _cell(outcome: Outcome | None) -> str:
+    if outcome is None:
+        return "–"
+    if not outcome.words:
+        return "yes"
+    return "no" if outcome.refused else "**fails**"
 
 
 def _group(thing: str) -> int:
     """Sorts tests of the client before recipes, and those before commands."""
     return 2 if thing.startswith("`") else int(thing.startswith("recipe "))
-
-
-def _cell_text(text: str) -> str:
-    return text.replace("|", "\\|")
-
-
-def _escaped(words: str) -> str:
-    return "“" + re.sub(r"([*_<>\[\]])", r"\\\1", words) + "”"

@@ -1,4 +1,4 @@
-"""The page shows what works, and why the rest does not."""
+"""The page shows what works on each system."""
 
 from __future__ import annotations
 
@@ -18,20 +18,14 @@ AssertionError: pegel: topic 'orders-0123456789ab': these brokers are older than
 </testsuite></testsuites>"""
 
 
-def test_both_clients_share_a_row_and_errors_are_quoted() -> None:
+def test_both_clients_share_a_result_and_tests_with_the_same_results_share_a_row() -> None:
     found = {"Kafka 1": read(_REPORT), "Kafka 4": {"every codec (lz4)": WORKS}}
-    assert fill("<everywhere>\n<table>\n<words>", found).splitlines() == [
-        "- every codec (lz4)",
-        "|  | Kafka 1 | Kafka 4 |",
+    assert fill("<table>", found).splitlines() == [
+        "| Kafka 1 | Kafka 4 | tests |",
         "| --- | --- | --- |",
-        "| every codec (zstd) | no (1) | – |",
-        "| groups | **fails** (2) | – |",
-        "| transactions | no (3) | – |",
-        "| `seq 9 \\| pegel produce -b sync` | no (4) | – |",
-        "1. “broker:9092 is too old for zstd”",
-        "2. “assert 1 == 2”",
-        "3. “there are none yet”",
-        "4. “topic 'orders': these brokers are older than defaults”",
+        "| yes | yes | every codec (lz4) |",
+        "| no | – | every codec (zstd); transactions; `seq 9 \\| pegel produce -b sync` |",
+        "| **fails** | – | groups |",
     ]
     assert failures(found) == ["Kafka 1: groups: assert 1 == 2"]
 
@@ -40,3 +34,8 @@ def test_the_page_matches_the_results() -> None:
     """``make tool NAME=compatibility`` generates it."""
     assert kept.PAGE.read_text() == kept.page()
     assert not failures(kept.load())
+
+
+def test_pegel_has_run_every_test_on_the_page() -> None:
+    found = kept.load()
+    assert {thing for outcomes in found.values() for thing in outcomes} == found["Pegel"].keys()
