@@ -20,12 +20,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from pegel_bench.chaos.releases import RECENT, RELEASES
+from pegel_bench.chaos import releases
 
 ROOT = Path(__file__).resolve().parents[2]
 FILE = ROOT / "tests" / "repository" / "public_interface.json"
 # Oldest first: those that began a format of the data directory, and the others.
-COMMITS = (*RELEASES.values(), "15c36ce6", *RECENT)
+COMMITS = tuple(releases.COMMITS.values())
 
 # By section and entry: what programs rely on.
 Interface = Mapping[str, Mapping[str, Any]]

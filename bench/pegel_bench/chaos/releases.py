@@ -10,13 +10,28 @@ from pathlib import Path
 
 # The folders that a node imports from. Releases before 0.2.0 have no "tools".
 PACKAGES = ("client", "controller", "broker", "tools")
-# By data directory format: the released commit that wrote it. The manual lists them too.
-RELEASES = {"format-1": "3e2cf1d", "format-2": "067ad7f6", "format-3": "7e0b35a9"}
-# The latest release, 0.5.0, and the one before it, a development build of 0.5.0.
-LATEST = "7d26553e"
-PREVIOUS = "6628f0fc"
-# Upgrades are tested from each of these, beginning with 0.2.0 and 0.3.0. All write format 3.
-RECENT = ("e7b02192", "fe19cbc0", "19eeb08b", "461fa4c1", PREVIOUS, LATEST)
+# The commit of each release. The manual has the same table.
+COMMITS = {
+    "0.1.0": "3e2cf1d",
+    "0.2.0.dev1": "067ad7f6",
+    "0.2.0.dev2": "7e0b35a9",
+    "0.2.0.dev3": "15c36ce6",
+    "0.2.0": "e7b02192",
+    "0.3.0": "fe19cbc0",
+    "0.4.0.dev1": "19eeb08b",
+    "0.4.0": "461fa4c1",
+    "0.5.0.dev1": "6628f0fc",
+    "0.5.0": "7d26553e",
+}
+# By data directory format: the first release that wrote it.
+RELEASES = {
+    "format-1": COMMITS["0.1.0"],
+    "format-2": COMMITS["0.2.0.dev1"],
+    "format-3": COMMITS["0.2.0.dev2"],
+}
+# Upgrades are tested from each release since 0.2.0. All write format 3.
+RECENT = tuple(COMMITS.values())[list(COMMITS).index("0.2.0") :]
+PREVIOUS, LATEST = RECENT[-2:]
 _ROOT = Path(__file__).resolve().parents[3]
 
 

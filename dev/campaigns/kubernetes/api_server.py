@@ -22,9 +22,9 @@ from dev.campaigns.kubernetes.control_plane import PROGRAMS, ControlPlane
 from dev.campaigns.runner import ROOT
 from dev.support.waiting import wait_until
 from pegel_bench.chaos.lan import why_not
-from pegel_bench.chaos.releases import PACKAGES, Release, missing
+from pegel_bench.chaos.releases import COMMITS, PACKAGES, Release, missing
 
-EARLIER = "6628f0fc"
+EARLIER = COMMITS["0.5.0.dev1"]
 IMAGE = "registry.example/pegel"
 _FIRST_PAGE = ROOT / "docs" / "operations" / "deployment.md"
 # A command in a code block goes on after a backslash and within quotes. Others are in backticks.

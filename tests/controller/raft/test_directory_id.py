@@ -43,7 +43,7 @@ async def test_a_directory_keeps_its_id_as_long_as_its_log() -> None:
 
 
 async def test_a_log_of_an_earlier_release_gets_an_id() -> None:
-    """Release 067ad7f6 wrote no such file, and 3e2cf1d the same log."""
+    """Release 0.2.0.dev1 wrote no such file, and 0.1.0 the same log."""
     disk = MemoryDisk()
     log = WriteAheadLog(disk, "/raft", 1 << 20)
     log.recover()
@@ -77,7 +77,7 @@ def test_a_new_directory_counts_as_new_until_the_log_contradicts() -> None:
 
 @pytest.mark.parametrize("has_entries", [True, False])
 def test_an_empty_log_of_an_earlier_release_counts_as_new(has_entries: bool) -> None:
-    """Release 067ad7f6 wrote the three numbers of the hard state, and nothing after them."""
+    """Release 0.2.0.dev1 wrote the three numbers of the hard state, and nothing after them."""
     records: list[list[object]] = [[RecordKind.SEGMENT, 1, 0, None, 0]]
     if has_entries:
         records += [[RecordKind.ENTRY, 1, 1, 0, b"old"], [RecordKind.HARD_STATE, 1, 1, 1]]

@@ -19,7 +19,7 @@ WHOLE = Membership((1, 2, 3), (4,), (A, B, C), log_id=b"log")
 
 def test_releases_without_directory_ids_read_and_write_the_same_servers() -> None:
     assert Membership.decode(WHOLE.encode()) == WHOLE
-    # As release 067ad7f6 reads it.
+    # As release 0.2.0.dev1 reads it.
     voters, learners = msgpack.unpackb(WHOLE.encode())[:2]
     assert (tuple(voters), tuple(learners)) == (WHOLE.voters, WHOLE.learners)
     # And as it writes it.

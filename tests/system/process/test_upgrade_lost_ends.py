@@ -12,10 +12,11 @@ import pegel
 from dev.support.load import PATIENCE
 from dev.support.upgrades import ROOT, Nodes, sources_of
 from pegel.runtime.free_ports import Ports
+from pegel_bench.chaos.releases import COMMITS
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
-RELEASE = "19eeb08b"
+RELEASE = COMMITS["0.4.0.dev1"]
 
 
 async def _add(client: pegel.AsyncClient, values: list[bytes], group: str) -> None:

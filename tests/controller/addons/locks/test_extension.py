@@ -31,7 +31,7 @@ from pegel_controller.rpc.feature_messages import FeatureUpdate, UpdateFeaturesR
 from tests.controller.addons.locks.shared_state import FEATURES, PUT, offered
 from tests.controller.node.cluster import Cluster, running_cluster
 
-# Written by the release 7e0b35a9: the feature, two sessions, three keys, the end of one session.
+# Written by the release 0.2.0.dev2: the feature, two sessions, three keys, the end of one session.
 ENTRIES = [
     bytes.fromhex(entry)
     for entry in (

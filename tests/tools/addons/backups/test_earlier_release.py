@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 
-from pegel_bench.chaos.releases import Release, missing
+from pegel_bench.chaos.releases import COMMITS, Release, missing
 from pegel_tools.addons.backups.prune import prune
 from pegel_tools.addons.backups.stores import DirectoryStore
 from tests.tools.addons.backups.cluster import (
@@ -21,7 +21,7 @@ from tests.tools.addons.backups.cluster import (
 )
 
 # The last release that neither rewrote data files nor checked for lost ones.
-COMMIT = "19eeb08b"
+COMMIT = COMMITS["0.4.0.dev1"]
 PROGRAM = """
 import sys
 from pegel_tools.addons.backups import command
