@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from collections.abc import Iterator
 
 import click
@@ -15,22 +17,33 @@ _HEAD = """\
 `make docs` generates this page from what `pegel COMMAND --help` prints.
 [The command line](../guides/command-line.md) is the guide, and
 [this table](kafka-tools.md) translates Apache Kafka's scripts."""
-_COMMON = "[connection options](#connection-options)"
+_CONNECTION = "[connection options](#connection-options)"
+_OF_BENCHES = "These [shared options](#shared-options-of-the-benchmarks)"
+# An option is described once if this many benchmarks have it, with the same text and default.
+_SHARED_BY = 3
+_FLAG = re.compile(r"--[\w-]+")
 
 
 def document() -> str:
     contexts = list(_below(click.Context(pegel, info_name="pegel")))
     options = {context.command_path: _options(context) for context in contexts}
-    common = [one for one in options["pegel certificates"] if "`--json`" not in one]
-    blocks = [_HEAD, "## Connection options", "\n".join(common)]
+    connection = [one for one in options["pegel certificates"] if "`--json`" not in one]
+    of_benches = [own for path, own in options.items() if path.startswith("pegel bench ")]
+    uses = Counter(one for own in of_benches for one in own if one not in connection)
+    bench = [one for one, count in uses.items() if count >= _SHARED_BY]
+    blocks = [_HEAD, "## Connection options", "\n".join(connection)]
+    blocks += ["## Shared options of the benchmarks", "\n".join(bench)]
     for context in contexts:
         path = context.command_path
         usage = " ".join([path, *context.command.collect_usage_pieces(context)])
         blocks += [f"{'#' * min(len(path.split()), 3)} {path}", fenced(usage)]
         blocks += paragraphs(context.command.help)
         own = options[path]
-        if set(common[2:]) <= set(own):  # some commands have other defaults for the first two
-            own = [*(one for one in own if one not in common), f"- The {_COMMON}."]
+        if path.startswith("pegel bench") and (shared := [one for one in own if one in bench]):
+            flags = ", ".join(f"`{_FLAG.findall(one)[0]}`" for one in shared)
+            own = [*(one for one in own if one not in shared), f"- {_OF_BENCHES}: {flags}."]
+        if set(connection[2:]) <= set(own):  # some commands have other defaults for the first two
+            own = [*(one for one in own if one not in connection), f"- The {_CONNECTION}."]
         blocks.append("\n".join(own))
     return "\n\n".join(filter(None, blocks)) + "\n"
 
