@@ -1,5 +1,8 @@
 """Brings the libraries of the live page from npm: ``make tool NAME=page-libraries``.
 
+preact keeps the screen in step with the data, htm gives markup without a build step, and uPlot
+draws thousands of points a second; together they have 63 KB.
+
 They are served as they come, but for the names that modules call each other by: a browser without a
 build step finds only files.
 """
@@ -15,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TARGET = ROOT / "client" / "pegel" / "page" / "assets" / "vendor"
+TARGET = ROOT / "tools/pegel_tools/addons/page/assets/vendor"
 
 
 @dataclass(frozen=True)

@@ -595,9 +595,9 @@ def test_every_module_has_a_docstring() -> None:
     assert not silent, "\n".join(silent)
 
 
-def test_every_dependency_is_documented_with_a_reason() -> None:
-    page = (ROOT / "docs/contributing/README.md").read_text()
-    packages = {"google": "protobuf", "opentelemetry": "opentelemetry-api"}  # by their modules
-    names = {packages.get(n, n).replace("_", "-") for n in DEPENDENCIES - {"pytest"}}
-    missing = sorted(name for name in names if f"`{name}`" not in page)
-    assert not missing, f"docs/contributing/README.md does not say why these are here: {missing}"
+def test_every_dependency_has_a_reason() -> None:
+    text = (ROOT / "pyproject.toml").read_text()
+    declared = text[text.index("\ndependencies = [") : text.index("\n[project.scripts]")]
+    lines = [line for line in declared.splitlines() if ">=" in line]
+    assert lines
+    assert [line for line in lines if "  # " not in line] == []
