@@ -17,7 +17,8 @@ from random import Random
 from confluent_kafka import Consumer, TopicPartition
 
 import pegel
-from dev.campaigns.runner import conduct, in_background, say
+from dev.campaigns.runner import conduct, say
+from dev.support.background import in_background
 from dev.support.command import count
 from dev.support.load import ConfluentLoad, Pace
 from dev.support.waiting import wait_until

@@ -22,7 +22,8 @@ import psutil
 from confluent_kafka import Producer
 
 import pegel
-from dev.campaigns.runner import PEGEL, TIMEOUT, Program, conduct, in_background, say
+from dev.campaigns.runner import PEGEL, TIMEOUT, Program, conduct, say
+from dev.support.background import in_background
 from dev.support.command import count
 from pegel.monitoring.reasons import Reason
 from pegel.testing import LocalCluster

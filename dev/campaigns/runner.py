@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import faulthandler
 import os
 import shutil
 import signal
@@ -12,14 +11,14 @@ import tempfile
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Any, Generic, NamedTuple, Self, TypeVar
 from urllib.request import ProxyHandler, Request, build_opener
 
+from dev.support import background
 from dev.support.command import Interruptible
 from pegel.runtime.plurals import counted
 from pegel.runtime.tether import Tether
@@ -31,8 +30,7 @@ V = TypeVar("V")
 
 ROOT = Path(__file__).resolve().parents[2]
 PEGEL = [sys.executable, "-m", "pegel"]
-# Seconds. Only a campaign that fails waits this long.
-TIMEOUT = 180.0
+TIMEOUT = background.TIMEOUT
 _STOP_TIMEOUT = 30.0
 _FINDINGS_SHOWN = 20
 _began = time.monotonic()
@@ -70,39 +68,6 @@ def conduct(campaign: Callable[[Path], Sequence[str]]) -> int:
     else:
         say("interrupted, without a verdict" if work.interrupted else "passed")
     return work.exit_code(findings)
-
-
-@contextmanager
-def in_background(work: Callable[[threading.Event], object]) -> Iterator[Callable[[], None]]:
-    """Run ``work`` in a thread. At the end of the block its event is set, and it has to return.
-
-    Yields a function that raises ClusterError if ``work`` has failed. So does the end of the block,
-    and also if ``work`` does not return in time.
-    """
-    stopped, errors = threading.Event(), list[Exception]()
-
-    def run() -> None:
-        try:
-            work(stopped)
-        except Exception as error:
-            errors.append(error)
-
-    def check() -> None:
-        if errors:
-            raise ClusterError(f"work in the background has failed: {errors[0]!r}") from errors[0]
-
-    thread = threading.Thread(target=run, daemon=True)
-    thread.start()
-    try:
-        yield check
-    finally:
-        stopped.set()
-    # The work may itself wait for TIMEOUT, and then has a better message.
-    thread.join(2 * TIMEOUT)
-    if thread.is_alive():
-        faulthandler.dump_traceback()
-        raise ClusterError("work in the background does not return; the stacks are above")
-    check()
 
 
 def http_request(url: str, body: bytes | None = None) -> bytes:

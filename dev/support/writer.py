@@ -1,4 +1,4 @@
-"""Writes during a campaign, remembers the outcome of each record, and verifies what is read."""
+"""Writes batches in the background, remembers the outcome of each, and verifies what is read."""
 
 from __future__ import annotations
 
@@ -6,16 +6,16 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from functools import partial
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import pegel
-from dev.campaigns.runner import TIMEOUT, in_background
+from dev.support.background import TIMEOUT, in_background
 from dev.support.losses import Values, grouped, losses
 from pegel.testing import ClusterError
 
 
 class Batch(NamedTuple):
-    """Records for one partition. Apart from tombstones, no value occurs twice in a topic."""
+    """Records for one partition. ``losses`` needs each value but a tombstone to be unique."""
 
     topic: str
     partition: int
@@ -24,10 +24,11 @@ class Batch(NamedTuple):
 
 
 class Writer:
-    """Writes one portion of batches after another with acks=all, ``pause`` seconds apart.
+    """Writes one portion of batches after another, ``pause`` seconds apart.
 
     With ``aborts``, each portion is a transaction, which is aborted if that function says so, and
-    a producer that fails is replaced. Without it, the first error ends the writer.
+    a producer that fails is replaced. Without it, the first error ends the writer, unless
+    ``goes_on`` is set. The ``options`` are those of the producer.
 
     Attributes:
         acknowledged: the batches that have to be in the log.
@@ -38,9 +39,13 @@ class Writer:
         portions: Iterator[Sequence[Batch]],
         pause: float,
         aborts: Callable[[], bool] | None = None,
+        *,
+        goes_on: bool = False,
+        **options: Any,
     ) -> None:
         self.acknowledged: list[Batch] = []
         self._portions, self._pause, self._aborts = portions, pause, aborts
+        self._goes_on, self._options = goes_on, options
         # The batches that may be in the log, in order: also those whose outcome is unknown.
         self._allowed: list[Batch] = []
         self._last_error: pegel.PegelError | None = None
@@ -76,12 +81,18 @@ class Writer:
             raise ClusterError(f"no record was acknowledged (last error: {self._last_error})")
 
     def _write_plainly(self, client: pegel.Client, stopped: threading.Event) -> None:
-        with client.producer(delivery_timeout=TIMEOUT) as producer:
+        with client.producer(delivery_timeout=TIMEOUT, **self._options) as producer:
             while not stopped.wait(self._pause):
                 portion = next(self._portions)
                 self._allowed += portion
-                _send(producer, portion)
-                self.acknowledged += portion
+                try:
+                    _send(producer, portion)
+                except pegel.PegelError as error:
+                    if not self._goes_on:
+                        raise
+                    self._last_error = error
+                else:
+                    self.acknowledged += portion
 
     def _write_transactions(self, client: pegel.Client, stopped: threading.Event) -> None:
         while not stopped.is_set():

@@ -16,9 +16,10 @@ from pathlib import Path
 
 import pegel
 from dev.campaigns.exactly_once.applications import Application
-from dev.campaigns.runner import Program, bring_back, in_background, say, until
-from dev.campaigns.writer import Batch, Writer
+from dev.campaigns.runner import Program, bring_back, say, until
+from dev.support.background import in_background
 from dev.support.losses import grouped, losses, read_committed
+from dev.support.writer import Batch, Writer
 from pegel.admin.types import TransactionListing
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime.plurals import counted

@@ -24,8 +24,9 @@ from dev.campaigns.mirror.topics import (
     create_topics,
     new_writer,
 )
-from dev.campaigns.runner import PEGEL, Program, conduct, in_background, say, until
+from dev.campaigns.runner import PEGEL, Program, conduct, say, until
 from dev.support import kafka_jars
+from dev.support.background import in_background
 from dev.support.losses import by_partition
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster

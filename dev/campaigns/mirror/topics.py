@@ -9,8 +9,8 @@ from random import Random
 
 import pegel
 from dev.campaigns.runner import say
-from dev.campaigns.writer import Batch, Writer
 from dev.support.losses import by_partition, grouped, read_committed
+from dev.support.writer import Batch, Writer
 
 PARTITIONS = 3
 EVENTS, STATE = "events", "state"

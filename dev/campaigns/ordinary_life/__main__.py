@@ -23,8 +23,9 @@ from threading import Event
 from confluent_kafka import Consumer, Producer
 
 import pegel
-from dev.campaigns.runner import Program, conduct, http_request, in_background, say, until
+from dev.campaigns.runner import Program, conduct, http_request, say, until
 from dev.install_programs import install
+from dev.support.background import in_background
 from dev.support.prometheus import Stack
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.testing import LocalCluster

@@ -18,8 +18,9 @@ import pegel
 from dev.campaigns.registry.clients import Client, stored_in
 from dev.campaigns.registry.copies import Copy, running_copies
 from dev.campaigns.registry.history import History
-from dev.campaigns.runner import Fault, conduct, disturb, in_background, say, until
+from dev.campaigns.runner import Fault, conduct, disturb, say, until
 from dev.support import kafka_jars
+from dev.support.background import in_background
 from dev.support.losses import read_committed
 from dev.support.registry_client import record
 from pegel.testing import LocalCluster

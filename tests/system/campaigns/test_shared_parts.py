@@ -11,13 +11,14 @@ from unittest.mock import AsyncMock, MagicMock, Mock
 import pytest
 
 import pegel
-from dev.campaigns import runner
 from dev.campaigns.exactly_once.expected import copied, counted, joined
-from dev.campaigns.runner import Fault, conduct, disturb, in_background, until
+from dev.campaigns.runner import Fault, conduct, disturb, until
 from dev.campaigns.shared_state import __main__ as shared_state
-from dev.campaigns.writer import Batch, Writer
+from dev.support import background
+from dev.support.background import in_background
 from dev.support.linearizability import NEVER, Operation
 from dev.support.losses import by_partition, read_committed
+from dev.support.writer import Batch, Writer
 from pegel.testing import ClusterError
 
 pytestmark = pytest.mark.ci
@@ -101,7 +102,7 @@ def test_work_in_the_background_that_hangs_fails_and_shows_where(monkeypatch, ca
         began.set()
         released.wait()
 
-    monkeypatch.setattr(runner, "TIMEOUT", 0)
+    monkeypatch.setattr(background, "TIMEOUT", 0)
     with pytest.raises(ClusterError), in_background(deaf_work):
         began.wait()
     released.set()

@@ -19,7 +19,8 @@ from confluent_kafka import (
 )
 
 import pegel
-from dev.campaigns.runner import TIMEOUT, bring_back, in_background, say, until
+from dev.campaigns.runner import TIMEOUT, bring_back, say, until
+from dev.support.background import in_background
 from pegel.testing import ClusterError, LocalCluster
 
 SMALL_JVM = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
