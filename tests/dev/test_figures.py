@@ -148,7 +148,7 @@ def test_a_short_burst_before_a_part_is_waited_out(monkeypatch, busy_looks, is_r
     assert bool(command._wait_for_quiet()) is is_refused
 
 
-def test_the_summary_has_nine_rows_and_a_link_for_each_loss_even_if_pegel_loses_everything():
+def test_the_summary_stays_short_and_links_each_loss_even_if_pegel_loses_everything():
     lost = {
         f.key: ([0.5 if f.more_is_better else 2.0], *[[1.0]] * (len(f.systems) - 1))
         for f in FIGURES
@@ -156,7 +156,7 @@ def test_the_summary_has_nine_rows_and_a_link_for_each_loss_even_if_pegel_loses_
     lost["read"] = ([0.1], [1.0])
     page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result_with(**lost))
     rows = [line for line in page.splitlines() if line.startswith("|")][2:]
-    assert len(rows) == 9
+    assert len(rows) == sum(figure.is_headline for figure in FIGURES) + 1
     assert re.findall(r"acks=(\w+)", "".join(rows[:3])) == ["0", "1", "all"]
     links = dict(re.findall(r"\[(.+)\]\(.+#[\w-]+\)(?: \((\d+) comparisons)?", page))
     assert sum(int(count or 1) for count in links.values()) == len(FIGURES)

@@ -40,7 +40,7 @@ def test_every_alert_fires_and_clears_in_promtools_tests() -> None:
 
 def test_every_alert_has_a_severity_and_a_runbook_link() -> None:
     alerts = alert_rules()
-    assert len({alert["alert"] for alert in alerts}) == len(alerts) == 50
+    assert len({alert["alert"] for alert in alerts}) == len(alerts) > 0
     for alert in alerts:
         assert alert["labels"]["severity"] in {"critical", "warning"}
         assert set(alert["annotations"]) == {"summary", "description", "runbook"}

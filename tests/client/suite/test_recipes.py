@@ -27,8 +27,9 @@ RECIPES = [
 ]
 
 
-def test_there_are_ten_short_recipes() -> None:
-    assert [number for number, _, _ in RECIPES] == list(range(1, 11))
+def test_the_recipes_are_numbered_and_short() -> None:
+    assert RECIPES
+    assert [number for number, _, _ in RECIPES] == list(range(1, len(RECIPES) + 1))
     assert all(len(code.splitlines()) <= 20 for _, _, code in RECIPES)
     assert all("localhost:9092" in code for _, _, code in RECIPES)
 

@@ -8,11 +8,13 @@ import socket
 from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 from dev.support.fake_broker import FakeBroker
 from dev.support.fake_state import FakeTransaction
+from pegel.errors import RequestTimeoutError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import (
@@ -135,14 +137,16 @@ async def test_consume_since_a_time_skips_older_records_after_the_end_of_a_trans
         assert (code, out.split(), err) == (0, [str(2**41), "5"], "")
 
 
-async def test_consume_waits_for_a_group_that_its_coordinator_does_not_know_yet() -> None:
+async def test_consume_waits_for_a_group_that_its_coordinator_does_not_know_yet(capsys) -> None:
     """A busy broker may need seconds to create it."""
-
-    async def describe(_groups: list[str], **_: object) -> dict[str, object]:
-        return {}
-
-    client: Any = SimpleNamespace(admin=SimpleNamespace(describe_groups=describe))
-    await _Silence(client, "t", "billing", 5.0)._explain_group()
+    described = [{}, {"billing": SimpleNamespace(state="PreparingRebalance")}]
+    client = Mock(**{"admin.describe_groups": AsyncMock(side_effect=described)})
+    late = RequestTimeoutError("no assignment yet")
+    consumer = Mock(wait_for_assignment=AsyncMock(side_effect=[late, late, None]))
+    await _Silence(client, "t", "billing", 5.0).wait_for_group(consumer)
+    assert consumer.wait_for_assignment.await_count == 3
+    (line,) = capsys.readouterr().err.splitlines()
+    assert "group billing is PreparingRebalance" in line
 
 
 @pytest.mark.process
