@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from dataclasses import replace
 
 import pytest
 
@@ -204,7 +203,8 @@ async def test_brokers_are_exempt() -> None:
             unknown = Request(broker, message, version, "any", "?")
             assert is_exempt(unknown)
             # If there are users, brokers authenticate.
-            assert not is_exempt(replace(unknown, principal="User:CN=alice"))
+            unknown.principal = "User:CN=alice"
+            assert not is_exempt(unknown)
         assert not is_exempt(Request(broker, joining, 3, "any", "?"))
         assert not is_exempt(Request(broker, fetch_request("t", 0), 12, "any", "?"))
         watcher = watcher_id(broker.image.brokers[1])
