@@ -186,6 +186,7 @@ CORES = [
     "client/pegel/producer/partitioner.py",
     "client/pegel/producer/plan.py",
     "client/pegel/producer/transactions.py",
+    "client/pegel/consumer/group/hand_over.py",
     "client/pegel/consumer/members/assignors.py",
     "client/pegel/consumer/members/group_protocol.py",
     "client/pegel/consumer/members/membership.py",

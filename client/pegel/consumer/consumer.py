@@ -244,7 +244,7 @@ class Consumer(Generic[K, V]):
                 keep=self._keep,
             )
         assert self._heartbeat_runner is not None
-        session = GroupSession(
+        return GroupSession(
             cluster=self._cluster,
             subscription=self._subscription,
             options=self._options,
@@ -258,8 +258,6 @@ class Consumer(Generic[K, V]):
             stats=self._stats,
             keep=self._keep,
         )
-        session.start()
-        return session
 
     def stop(self) -> None:
         """End all loops over this consumer at their next step; safe in any thread or signal.

@@ -2,20 +2,16 @@
 
 The member speaks the consumer protocol (``modern_member``) or the classic one (``classic_member``).
 
-Partitions are revoked only after the reader has come back for more records ("at rest"): by then it
-has processed everything that it was given, so all of it can be committed. An open transaction gets
-some time to commit what it has read. A step with a rebalance hook is done by the reader itself,
-inside a call of the consumer, so that no hook runs beside the program. Heartbeats are independent
-of all this (``cluster/keep_alive.py``).
+A task asks the member for one step after another. The steps that move partitions go to
+``HandOverRunner``. Heartbeats are independent of all this (``cluster/keep_alive.py``).
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
-from contextlib import asynccontextmanager, suppress
-from functools import partial
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
@@ -26,7 +22,9 @@ from pegel.consumer.commits.group_offsets import NewOffsets
 from pegel.consumer.commits.offsets import Keep
 from pegel.consumer.commits.topic_ids import TopicIds
 from pegel.consumer.fetching.fetcher import Fetcher
-from pegel.consumer.group.hooks import Hook, ReaderWork, RebalanceCallbacks
+from pegel.consumer.group.hand_over import HandOver
+from pegel.consumer.group.hand_over_runner import HandOverRunner
+from pegel.consumer.group.hooks import ReaderWork, RebalanceCallbacks
 from pegel.consumer.group.idle_members import LocalMember
 from pegel.consumer.members.classic_heartbeats import PollTimer
 from pegel.consumer.members.classic_member import ClassicMember
@@ -39,7 +37,6 @@ from pegel.consumer.members.member_steps import (
     Take,
     UseClassic,
     Wait,
-    without,
 )
 from pegel.consumer.members.modern_heartbeats import fits
 from pegel.consumer.members.modern_member import ModernMember
@@ -49,23 +46,16 @@ from pegel.consumer.topics import Topics
 from pegel.errors import CommitFailedError, GroupError, PegelError, in_words
 from pegel.metrics.clients import ConsumerStats
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.limited_log import LimitedLog, some
-from pegel.runtime.timeouts import BroadcastEvent
+from pegel.runtime.limited_log import LimitedLog
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
 
 _FEATURE = "group.version"  # finalized at 1 or more: all brokers know the consumer protocol
-# Seconds for which a rebalance waits for a transaction whose reader keeps asking for more records.
-_TRANSACTION_GRACE = 10.0
-_CANCELLED = (
-    "on_revoked was cancelled with the read that ran it, and may not have stored its records; "
-    "open a new consumer to read them again"
-)
 
 
 class GroupSession:
-    """One consumer's membership in one group.
+    """One consumer's membership in one group. It begins to join as soon as it is created.
 
     Args:
         progress: interrupted when the reader has to come back in the middle of a batch.
@@ -91,21 +81,18 @@ class GroupSession:
         keep: Keep,
     ) -> None:
         assert options.group is not None
-        self._cluster, self._subscription, self._options = cluster, subscription, options
-        self._keep = keep
-        self._hooks, self._progress = hooks, progress
-        self._changed, self._fetcher, self._stats = changed, fetcher, stats
+        self._cluster, self._options, self._keep = cluster, options, keep
+        self._progress, self._fetcher, self._stats = progress, fetcher, stats
         self._log = LimitedLog(_log, cluster.clock)
-        self._loop = asyncio.get_running_loop()
-        self._coordinator = Coordinator(cluster, options.group, needs="read")
-        self._reader = PollTimer(options.max_poll_interval, cluster.clock, progress)
+        coordinator = Coordinator(cluster, options.group, needs="read")
+        self._poll_timer = PollTimer(options.max_poll_interval, cluster.clock, progress)
         self._context = MemberContext(
             cluster=cluster,
             options=options,
             topics=topics,
             heartbeat_runner=heartbeat_runner,
-            coordinator=self._coordinator,
-            reader=self._reader,
+            coordinator=coordinator,
+            reader=self._poll_timer,
             woken=self._woken,
             fail=self._report,
         )
@@ -116,34 +103,30 @@ class GroupSession:
             self._member = ClassicMember(self._context)
         else:
             self._member = ModernMember(self._context, may_use_classic=automatic)
-        self.offsets = new_offsets(self._coordinator, self.send_commit)
-        self._waiting = 0  # calls between ``came_back`` and ``went_away``
-        self._is_reader_busy = False
-        self._reader_changed = BroadcastEvent()
-        self._wake = asyncio.Event()
-        self.stable = asyncio.Event()
-        self._stepped = asyncio.Event()
-        self._must_revoke = False  # the member's next step needs the reader at rest
-        self._step_needs_rest = False  # its current step does
-        self._is_grace_over = False  # that step no longer waits for a transaction
-        self.is_in_hook = False
-        self._has_parting_failed = False  # ``on_revoked`` or ``on_lost``, since the last read
-        self._is_cancellation_unreported = False  # of ``on_revoked``
-        self.reader_work = ReaderWork(
-            self._wake_reader, self._fetcher.fail, options.max_poll_interval
+        self.offsets = new_offsets(coordinator, self.send_commit)
+        self.reader_work = ReaderWork(self._wake_reader, fetcher.fail, options.max_poll_interval)
+        self._hand_over = HandOver(self._transaction_has_reads)  # only the runner changes it
+        self._runner = HandOverRunner(
+            self._hand_over,
+            options=options,
+            hooks=hooks,
+            reader_work=self.reader_work,
+            subscription=subscription,
+            progress=progress,
+            offsets=self.offsets,
+            fetcher=fetcher,
+            changed=changed,
         )
-        self._unannounced: list[TopicPartition] = []  # assigned, and waiting for ``on_assigned``
-        self._task: asyncio.Task[None] | None = None
-        self._has_begun = False
+        self.stable = asyncio.Event()  # no rebalance is in progress
+        self._wake = asyncio.Event()  # the member may have a new step
+        self._stepped = asyncio.Event()  # ``settle`` has to look again
+        self._has_begun = False  # the member sends heartbeats, and has to leave in the end
+        self._is_ending = False  # closing has cancelled the task
         self._joined_as: tuple[str, int] | None = None  # member id, and earlier memberships
         self._crash: PegelError | None = None
-        self._ended = False
         where = cluster.metadata.view.cluster_id, options.group
-        self._local_member = LocalMember(where, subscription, self._reader)
-
-    def start(self) -> None:
-        """Join in the background."""
-        self._task = self._loop.create_task(self._run())
+        self._local_member = LocalMember(where, subscription, self._poll_timer)
+        self._task = asyncio.create_task(self._run())
 
     @property
     def core(self) -> MemberState:
@@ -156,37 +139,35 @@ class GroupSession:
         """The reader waits for more records, so it has processed what it was given.
 
         Raises:
-            GroupError: once after ``on_revoked`` was cancelled, which the program may have taken
-                for a read without records.
+            GroupError: once after ``on_revoked`` was cancelled.
         """
-        if self._is_cancellation_unreported:
-            self._is_cancellation_unreported = False
-            raise GroupError(f"group {self._context.group!r}: {_CANCELLED}")
+        self._runner.on_came_back()
         self._member.came_back()
-        self._has_parting_failed = False
-        self._is_reader_busy = False
-        self._reader_changed.notify_all()
-        self._waiting += 1
-        self._reader.polling = True
+        self._poll_timer.on_came_back()
 
     def went_away(self, *, busy: bool) -> None:
         """The reader leaves, with records to process (``busy``) or without."""
-        self._reader.touch()
-        self._waiting -= 1
-        self._reader.polling = self._waiting > 0
+        self._poll_timer.on_went_away()
         if busy:
-            self._is_reader_busy = True
+            self._runner.on_got_records()
 
     def check_positions(self) -> None:
         """Raise CommitFailedError if the program may have dropped records without knowing it."""
-        if self._is_cancellation_unreported:
-            raise CommitFailedError(f"group {self._context.group!r} took no commit: {_CANCELLED}")
+        self._runner.check_positions()
 
     def on_transaction_end(self) -> None:
         """A rebalance that has waited for the transaction can go on."""
-        if not self.is_ready:
-            self._progress.interrupt()
-        self._reader_changed.notify_all()
+        self._runner.on_transaction_end()
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether the reader may get records, or has to rest for a hand-over."""
+        return self._hand_over.may_read
+
+    @property
+    def is_in_hook(self) -> bool:
+        """Whether a rebalance callback is running."""
+        return self._hand_over.is_in_callback
 
     @property
     def failure(self) -> PegelError | None:
@@ -211,17 +192,10 @@ class GroupSession:
                 except TimeoutError:
                     return False
 
-    @property
-    def is_ready(self) -> bool:
-        """Whether the reader may get records, or has to rest for a revocation or a hook."""
-        return not (self._must_revoke or self._step_needs_rest) or self._waits_for_transaction
-
-    @property
-    def _waits_for_transaction(self) -> bool:
+    def _transaction_has_reads(self) -> bool:
         """Whether an open transaction has read records, and can still commit them."""
         return (
             self._progress.in_transaction
-            and not self._is_grace_over
             and self.core.generation != NO_GENERATION
             and bool(self._progress.read_since())
         )
@@ -241,7 +215,8 @@ class GroupSession:
             PegelError: not committed.
         """
         keep = keep or self._keep
-        ends = self._loop.time() + timeout
+        loop, coordinator = asyncio.get_running_loop(), self._context.coordinator
+        ends = loop.time() + timeout
         while True:
             who = self._member.identity
             if who.generation == NO_GENERATION:
@@ -250,11 +225,11 @@ class GroupSession:
                     "was read since the last one will be read again, maybe by another member"
                 )
             try:
-                return await keep(self._coordinator, offsets, who, ends - self._loop.time(), ids)
+                return await keep(coordinator, offsets, who, ends - loop.time(), ids)
             except CommitFailedError as error:  # other errors concern the offsets, not this member
-                left = ends - self._loop.time()
+                left = ends - loop.time()
                 repeats = await self._member.on_commit_refused(who, error, left)
-                if error.code is ErrorCode.ILLEGAL_GENERATION and self._ended:
+                if error.code is ErrorCode.ILLEGAL_GENERATION and self._is_ending:
                     error.retriable = False
                 if not repeats or not offsets.keys() <= set(self.core.owned):
                     raise
@@ -275,15 +250,17 @@ class GroupSession:
                 with suppress(PegelError, TimeoutError):
                     async with asyncio.timeout(timeout / 4):
                         # The group keeps its start even if no read has run ``on_assigned``.
-                        await self.offsets.find_positions(self._unannounced, timeout / 4)
+                        await self.offsets.find_positions(self._hand_over.unannounced, timeout / 4)
                 with suppress(PegelError):
                     await self.offsets.flush(timeout / 4)
-                timeout *= 1 / 2 if self._unannounced else 3 / 4
+                timeout *= 1 / 2 if self._hand_over.unannounced else 3 / 4
             await self._end()
             if self.core.generation != NO_GENERATION and self.core.owned:
                 await self.offsets.hand_over(timeout / 2)
             try:
-                await self._call_last_hook()
+                await self._runner.run_last_callback(
+                    is_member=self.core.generation != NO_GENERATION
+                )
             finally:
                 await self._leave(timeout / 2)
         finally:  # even if the caller is cancelled
@@ -293,27 +270,10 @@ class GroupSession:
 
     async def _end(self) -> None:
         """Stop the member's task, once."""
-        if self._task is not None and not self._ended:
-            self._ended = True
+        if not self._is_ending:
+            self._is_ending = True
             self._task.cancel()
             await asyncio.wait([self._task])
-
-    async def _call_last_hook(self) -> None:
-        """Tell the program that it gives up all its partitions. A failure is logged."""
-        partitions = without(tuple(self._subscription.states), self._unannounced)
-        if not partitions or self.is_in_hook:
-            return
-        # A failed ``on_revoked`` may have dropped records of any partition, which a second call
-        # would commit.
-        lost = self.core.generation == NO_GENERATION or self._has_parting_failed
-        name, hook = self._parting_hook(lost=lost)
-        try:
-            await self._call(name, hook, partitions)
-        except BaseException as error:
-            self._drop(partitions)
-            if not isinstance(error, Exception):
-                raise
-            _log.exception("group %r: %s failed", self._context.group, name)
 
     async def _leave(self, timeout: float) -> None:
         if not self._has_begun:
@@ -336,7 +296,7 @@ class GroupSession:
     async def _run(self) -> None:
         options = self._cluster.options
         pause = Backoff(options.retry_backoff, options.retry_backoff_max, self._cluster.random)
-        while not self._ended:
+        while not self._is_ending:
             try:
                 self._publish()
                 self._stepped.set()
@@ -374,8 +334,9 @@ class GroupSession:
 
     async def _step(self) -> bool:
         """Carry out one step; False if it was the last."""
+        timeout = self._cluster.options.request_timeout
         if not self._has_begun:
-            await self.offsets.before_joining(self._cluster.options.request_timeout)
+            await self.offsets.before_joining(timeout)
             _log.debug("group %r: joining", self._context.group)
             self._member.begin()
             self._has_begun = True
@@ -389,18 +350,20 @@ class GroupSession:
                 self._wake.clear()
                 await self._wake.wait()
             case Revoke():
-                await self._revoke(step)
+                self.stable.clear()
+                await self._runner.revoke(step, self._member, timeout)
             case None:
                 await self._member.work()
             case UseClassic(reason=reason):
                 _log.info("group %r: classic protocol, because %s", self._context.group, reason)
                 with suppress(PegelError, TimeoutError):  # otherwise its session ends later
-                    await self._member.leave(self._cluster.options.request_timeout)
+                    await self._member.leave(timeout)
                 self._member.end()
                 self._member = ClassicMember(self._context)
                 self._member.begin()
             case Take():
-                await self._add_partitions(step, self._cluster.options.request_timeout)
+                await self._runner.take(step, self._member, timeout)
+                self._stats.rebalances += 1
             case Fail(error=error):
                 self._fetcher.fail(error)
                 self._stepped.set()
@@ -418,122 +381,15 @@ class GroupSession:
                 "classic" if isinstance(self._member, ClassicMember) else "consumer",
             )
 
-    async def _revoke(self, step: Revoke) -> None:
-        self.stable.clear()
-        # Partitions that were just being added are lost too: the user has been told about them.
-        partitions = tuple(self._subscription.states) if step.lost else step.partitions
-        if not partitions:
-            self.core.on_revoked(step)
-            return
-        async with self._reader_at_rest():
-            if not step.lost and self._member.next_step() == step:
-                await self.offsets.hand_over(self._cluster.options.request_timeout)
-            _, hook = self._parting_hook(lost=step.lost)
-            if hook is None:
-                await self._give_up(step, partitions)
-            else:
-                await self.reader_work.submit(partial(self._give_up, step, partitions))
-
-    def _parting_hook(self, *, lost: bool) -> tuple[str, Hook | None]:
-        return ("on_lost", self._hooks.lost) if lost else ("on_revoked", self._hooks.revoked)
-
-    async def _give_up(self, step: Revoke, partitions: Sequence[TopicPartition]) -> None:
-        if self._member.next_step() != step:
-            return  # the partitions were lost while this step waited for the reader or a commit
-        if step.lost:
-            _log.warning(
-                "group %r went on without this member, which has lost %s; what was processed since "
-                "the last commit will be read again",
-                self._context.group,
-                some(partitions),
-            )
-        else:
-            _log.info("group %r: revoked %s", self._context.group, some(partitions))
-        try:
-            await self._call(*self._parting_hook(lost=step.lost), partitions)
-        except BaseException as error:
-            self._has_parting_failed = True
-            keeps_some = len(partitions) < len(self._subscription.states)
-            if keeps_some and self._options.commit == "manual":
-                self._is_cancellation_unreported = isinstance(error, asyncio.CancelledError)
-            raise
-        finally:  # before the program gets the hook's error, and perhaps commits
-            self._drop(partitions)
-            self.core.on_revoked(step)
-
-    def _drop(self, partitions: Sequence[TopicPartition]) -> None:
-        """Read and commit nothing more of these partitions."""
-        self.offsets.forget(partitions)
-        self._progress.on_revoked(partitions)
-        for tp in partitions:
-            self._subscription.revoke(tp)
-        self._changed()
-
-    async def _add_partitions(self, step: Take, timeout: float) -> None:
-        new = [tp for tp in step.added if tp not in self._subscription.states]
-        self._subscription.add(new, None)
-        if new:  # otherwise this step is a retry, and the hook has run already
-            _log.info("group %r: assigned %s", self._context.group, some(new))
-            if self._hooks.assigned is not None:
-                self._unannounced = new
-                async with self._reader_at_rest():
-                    while self._unannounced:
-                        await self.reader_work.submit(self._announce)
-        await self.offsets.find_positions(step.added, timeout)
-        self._stats.rebalances += 1
-        self.core.on_taken(step)
-        self._changed()
-
-    async def _announce(self) -> None:
-        partitions, self._unannounced = self._unannounced, []
-        try:
-            await self._call("on_assigned", self._hooks.assigned, partitions)
-        except asyncio.CancelledError:  # no error tells the program that its seeks are missing
-            self._unannounced = partitions
-            raise
-
-    @asynccontextmanager
-    async def _reader_at_rest(self) -> AsyncIterator[None]:
-        """Wait until the reader has processed its records; it gets no more during the block."""
-        self._step_needs_rest = True
-        self._progress.interrupt()
-        try:
-            grace = min(_TRANSACTION_GRACE, self._options.max_poll_interval / 2)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(grace):
-                    while self._is_reader_busy or self._waits_for_transaction:
-                        await self._reader_changed.wait()
-            self._is_grace_over = True
-            self._progress.interrupt()
-            while self._is_reader_busy:
-                await self._reader_changed.wait()
-            yield
-        finally:
-            self._step_needs_rest = self._is_grace_over = False
-            self._fetcher.wake_readers()
-
-    async def _call(
-        self, name: str, hook: Hook | None, partitions: Sequence[TopicPartition]
-    ) -> None:
-        if hook is None:
-            return
-        self.is_in_hook = True
-        try:
-            await self.reader_work.call_hook(name, hook, partitions)
-        finally:
-            self.is_in_hook = False
-
     def _wake_reader(self) -> None:
         self._fetcher.wake_readers()
         self._stepped.set()
 
     def _publish(self) -> None:
-        had_to_revoke, self._must_revoke = self._must_revoke, self.core.gives_back
-        if self._must_revoke or self.failure is not None:
-            self._progress.interrupt()
-            self._reader_changed.notify_all()  # lost partitions do not wait for a transaction
-        elif had_to_revoke:
-            self._fetcher.wake_readers()
+        """Pass the member's new state on to the hand-over and the heartbeats."""
+        self._runner.on_member_changed(
+            gives_back=self.core.gives_back, has_failed=self.failure is not None
+        )
         self._member.publish()
 
     def _woken(self) -> None:

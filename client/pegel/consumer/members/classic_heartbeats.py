@@ -47,24 +47,27 @@ class PollTimer:
     def __init__(self, max_poll_interval: float, clock: Clock, progress: Progress) -> None:
         self.max_poll_interval = max_poll_interval
         self._clock, self._progress = clock, progress
-        self.polling = False
+        self._polls = 0  # calls that are waiting for records
         self._last_poll = clock.monotonic()
         self._taken = 0
 
-    def touch(self) -> None:
-        """The reader comes or goes."""
-        self._last_poll = self._clock.monotonic()
+    def on_came_back(self) -> None:
+        self._polls += 1
+
+    def on_went_away(self) -> None:
+        self._last_poll = self._clock.monotonic()  # first, because another thread reads both
+        self._polls -= 1
 
     def away_for(self) -> float:
         """Seconds since the reader was last seen to ask for records."""
-        return 0.0 if self.polling else self._clock.monotonic() - self._last_poll
+        return 0.0 if self._polls else self._clock.monotonic() - self._last_poll
 
     def is_overdue(self) -> bool:
         """Whether the reader has been away for longer than allowed."""
         taken = self._progress.taken
         if taken != self._taken:  # single records, since the last heartbeat
             self._taken = taken
-            self.touch()
+            self._last_poll = self._clock.monotonic()
         return self.away_for() > self.max_poll_interval
 
     @property
