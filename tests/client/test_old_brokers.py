@@ -226,7 +226,7 @@ async def test_a_consumer_waits_for_a_quota_only_if_the_broker_has_not(version: 
         cluster.script(ApiKey.FETCH, throttled)
         async with client.consumer("t", offset_reset="earliest") as consumer:
             assert (await anext(consumer)).value == b"1"
-            (node,) = consumer._fetcher._nodes.values()
+            (node,) = consumer._running.fetcher._nodes.values()
             assert (node.not_before > 0) == (version == 8)
 
 

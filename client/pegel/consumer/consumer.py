@@ -5,43 +5,38 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
 from datetime import datetime
-from functools import partial
 from types import TracebackType
-from typing import Generic, SupportsIndex, cast
+from typing import Generic
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.cluster.ending import closing, leave_block, within_deadline
+from pegel.cluster.ending import leave_block, within_deadline
 from pegel.cluster.keep_alive import HeartbeatRunner
-from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
+from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
-from pegel.consumer.commits.group_offsets import GroupOffsets
+from pegel.consumer.choice import Choice
 from pegel.consumer.commits.offsets import commit_offsets, next_offsets
-from pegel.consumer.commits.starts import StartPoints
 from pegel.consumer.commits.topic_ids import TopicIds
-from pegel.consumer.fetching.fetcher import Fetcher
-from pegel.consumer.fetching.positions import find_partitions
 from pegel.consumer.group.hooks import RebalanceCallbacks
 from pegel.consumer.group.in_transaction import InTransaction
 from pegel.consumer.group.session import GroupSession
-from pegel.consumer.group.standalone import StandaloneGroup
+from pegel.consumer.lifecycle import Lifecycle
 from pegel.consumer.members.classic_heartbeats import Identity
 from pegel.consumer.opening import Opening
+from pegel.consumer.polling import Poller
 from pegel.consumer.reading.cursor import Loop
-from pegel.consumer.reading.deserialized import DeserializedBatch, Deserializers
-from pegel.consumer.reading.fetch_buffer import FetchBuffer
-from pegel.consumer.reading.loop_turns import LoopTurns
-from pegel.consumer.reading.progress import BY_HAND, Progress, RewindPoint
-from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
-from pegel.consumer.topics import Topics, TopicWatch
+from pegel.consumer.reading.deserialized import Deserializers
+from pegel.consumer.reading.lag import has_reached, lag_of
+from pegel.consumer.reading.progress import BY_HAND, Progress
+from pegel.consumer.running import RunningConsumer
+from pegel.consumer.seeking import as_offset
+from pegel.consumer.subscription import PartitionState, Subscription
+from pegel.consumer.topics import Topics
 from pegel.errors import (
-    ClosedError,
     CommitFailedError,
     ConnectionFailedError,
-    PegelError,
     RequestTimeoutError,
 )
 from pegel.metrics import clients
@@ -61,12 +56,6 @@ from pegel.types import (
 
 _log = logging.getLogger("pegel.consumer")
 
-# The default of ``auto.commit.interval.ms`` in Kafka's own consumer, in seconds.
-_COMMIT_INTERVAL = 5.0
-# Seconds for which a read may wait for a backlog to be fetched, to return ``max_records``.
-_FILL_TIMEOUT = 0.5
-# How a call takes its records out of the buffer.
-_Take = Callable[[FetchBuffer], ConsumerBatch | None]
 # A mapping's key type is invariant, and users write plain pairs, so both types are listed.
 Offsets = (
     Mapping[TopicPartition, int | CommittedOffset] | Mapping[tuple[str, int], int | CommittedOffset]
@@ -106,28 +95,20 @@ class Consumer(Generic[K, V]):
         transaction_wait: Callable[[], float] = lambda: 0.0,
     ) -> None:
         self._cluster, self._options = cluster, options
-        self._topics, self._partitions = topics, tuple(partitions)
-        self._names = topics.names  # and those that match its patterns, unless in a group
         self._hooks, self._heartbeat_runner = hooks or RebalanceCallbacks(), heartbeat_runner
         self._deserializers, self._transaction_wait = deserializers, transaction_wait
+        # The program may assign, seek, pause and stop before the consumer starts.
+        self._lifecycle = Lifecycle(cluster.options.request_timeout)
         self._subscription = Subscription(options.partition_fetch_bytes)
-        self._opening = Opening(cluster, options)
-        self._fetcher: Fetcher | None = None
-        self._group: GroupSession | StandaloneGroup | None = None
-        self._buffer: FetchBuffer | None = None
-        self._watch: TopicWatch | None = None
+        self._choice = Choice(cluster, options, self._subscription, topics, partitions)
         self._progress = Progress(self._subscription)
+        self._opening = Opening(cluster, options)
+        self._running: RunningConsumer[K, V] | None = None
         self._stats = clients.watch_consumer(self)
-        self._closed = False
-        self._departing = False
         self._closing: asyncio.Task[None] | None = None  # after ``_on_dropped``
-        self._request_timeout = cluster.options.request_timeout
-        self._stopped = False
         self._warned_of: set[str] = set()
-        self._turns = LoopTurns(cluster.clock)
-        self._committing: asyncio.TimerHandle | None = None  # while records are read singly
-        self._batch_size = options.max_records if options.fill_batches else None
-        self._reset_time = LATEST if options.offset_reset == "latest" else EARLIEST
+
+    # -- starting and ending
 
     async def __aenter__(self) -> Consumer[K, V]:
         await self.start()
@@ -141,12 +122,6 @@ class Consumer(Generic[K, V]):
     ) -> None:
         await leave_block(self.close, error, "the consumer")
 
-    def _on_closing(self) -> None:
-        """Decide on the commits that are held back; call this in the task that asks to close."""
-        if self._group is not None and not self._closed:
-            self._on_processed(self._progress.finished())
-            self._group.offsets.on_closing()
-
     async def start(self) -> None:
         """Look up the topics and join the group. Fetching starts when records are first awaited.
 
@@ -157,108 +132,6 @@ class Consumer(Generic[K, V]):
         """
         await self._started()
 
-    async def _start(self, timeout: float | None) -> None:
-        metadata, options = self._cluster.metadata, self._options
-        wait = self._request_timeout if timeout is None else timeout
-        ends = asyncio.get_running_loop().time() + wait
-        assigned = await find_partitions(metadata, self._topics.names, self._partitions, wait)
-        if self._topics.patterns and not self._cluster.pool.greeted:
-            await metadata.refresh(timeout=wait)  # to know which protocol the brokers offer
-        if self._closed:
-            return
-        left = None if timeout is None else ends - asyncio.get_running_loop().time()
-        origin = await self._opening.origin(self._topics, assigned, left)
-        if origin is None:
-            raise _StillOpeningError(f"the consumer did not find its start within {span(wait)}")
-        found, starts = origin
-        # The look-ups have refreshed the metadata, and a topic may have other partitions now.
-        assigned = await find_partitions(metadata, self._topics.names, self._partitions, wait)
-        watch = None
-        if options.group is None and self._topics.patterns:
-            watch = TopicWatch(self._cluster, self._topics, self._on_topics)
-            await watch.begin()
-        if self._closed or self._fetcher is not None:
-            if watch is not None:
-                watch.end()
-            return  # closed in the meantime, or another call was faster
-        # No await until the fetcher is set: a second one would take records that nobody reads.
-        fetcher = Fetcher(self._cluster, self._subscription, options, self._on_moved)
-        self._fetcher, self._watch = fetcher, watch
-        self._buffer = FetchBuffer(
-            fetcher,
-            self._stats,
-            self._cluster.clock,
-            options=options,
-            moved=self._on_moved,
-        )
-        metadata.listen(self._on_metadata)
-        if options.group is None:
-            self._subscription.add(assigned, self._reset_time)
-            if starts is not None:
-                self._start_without_group(starts)
-        else:
-            self._group = self._open_group(options.group, fetcher, self._buffer, starts)
-            if not self._is_member:
-                self._subscription.add(assigned, None)
-                states = list(self._subscription.states.values())
-                await self._group.offsets.start_at(states, found, wait)
-        if any(state.reset_time == LATEST for state in self._subscription.states.values()):
-            fetcher.wake()  # the longer the look-up waits, the more records it skips
-
-    @property
-    def _has_hooks(self) -> bool:
-        return self._hooks != RebalanceCallbacks()
-
-    @property
-    def _is_member(self) -> bool:
-        return self._options.group is not None and bool(self._topics)
-
-    def _start_without_group(self, starts: StartPoints) -> None:
-        for tp, state in self._subscription.states.items():
-            if state.position != UNKNOWN:
-                continue
-            if (start := starts.start(tp)) in {EARLIEST, LATEST}:
-                state.request_reset(start)
-            else:
-                state.seek(start)
-
-    def _open_group(
-        self, name: str, fetcher: Fetcher, buffer: FetchBuffer, starts: StartPoints | None
-    ) -> GroupSession | StandaloneGroup:
-        new_offsets = partial(
-            GroupOffsets,
-            cluster=self._cluster,
-            options=self._options,
-            subscription=self._subscription,
-            progress=self._progress,
-            fetcher=fetcher,
-            starts=starts,
-            transaction_wait=self._transaction_wait,
-        )
-        if not self._is_member:
-            return StandaloneGroup(
-                cluster=self._cluster,
-                group=name,
-                fetcher=fetcher,
-                new_offsets=new_offsets,
-                keep=self._keep,
-            )
-        assert self._heartbeat_runner is not None
-        return GroupSession(
-            cluster=self._cluster,
-            subscription=self._subscription,
-            options=self._options,
-            topics=self._topics,
-            hooks=self._hooks,
-            heartbeat_runner=self._heartbeat_runner,
-            progress=self._progress,
-            changed=buffer.drop_stale,
-            fetcher=fetcher,
-            new_offsets=new_offsets,
-            stats=self._stats,
-            keep=self._keep,
-        )
-
     def stop(self) -> None:
         """End all loops over this consumer at their next step; safe in any thread or signal.
 
@@ -267,15 +140,15 @@ class Consumer(Generic[K, V]):
         now on, the last commit, or a transaction of this consumer, fails if brokers confirm nothing
         for 5 seconds.
         """
-        self._stopped = True
+        self._lifecycle.is_stopped = True
         self._progress.interrupt()
-        if self._fetcher is not None:
-            self._fetcher.wake_readers_threadsafe()
+        if self._running is not None:
+            self._running.fetcher.wake_readers_threadsafe()
 
     @property
     def stopped(self) -> bool:
         """Whether ``stop`` was called: ``next_batch`` returns ``None`` from then on."""
-        return self._stopped
+        return self._lifecycle.is_stopped
 
     async def close(self, timeout: float | None = None) -> None:
         """Stop reading; a group member commits what has been processed and leaves its group.
@@ -299,59 +172,15 @@ class Consumer(Generic[K, V]):
                 await asyncio.wait([self._closing], timeout=within_deadline(2 * SHORT_WAIT))
             return
         self._on_closing()
-        self._closed = True
+        self._lifecycle.is_closed = True
         clients.retire(self._stats)
-        if self._committing is not None:
-            self._committing.cancel()
-        fetcher = self._fetcher
-        if fetcher is None:
+        if self._running is None:
             await self._opening.close()
-            return
-        self._cluster.metadata.unlisten(self._on_metadata)
-        if self._watch is not None:
-            self._watch.end()
-        fetcher.close()
-        if self._group is not None:
-            with closing("the consumer"):
-                await self._depart(self._group, timeout)
+        else:
+            self._cluster.metadata.unlisten(self._on_metadata)
+            await self._running.close(timeout)
 
-    async def _depart(self, group: GroupSession | StandaloneGroup, timeout: float | None) -> None:
-        self._departing = True
-        try:
-            if timeout is None:
-                await group.offsets.deliver_commits(is_stopped=self._stopped)
-        except (asyncio.CancelledError, CommitFailedError):  # there is no time for anything else
-            timeout = 0.0
-            raise
-        finally:
-            timeout = within_deadline(SHORT_WAIT if timeout is None else timeout)
-            self._request_timeout = min(self._request_timeout, timeout)  # for calls in the hook
-            try:
-                await group.close(timeout)
-            finally:
-                self._departing = False
-
-    # -- for the synchronous client, if the program does not close the consumer
-
-    def _on_dropped(self) -> None:
-        """Start to close a consumer that the program can no longer reach.
-
-        One with ``on_revoked`` or ``on_lost`` stays open until its client is closed: those may have
-        records to store, and can run only inside a call of the program.
-        """
-        if self._closed or self._hooks.revoked or self._hooks.lost:
-            return
-        if self._is_member:
-            _log.info("group %r: closing a consumer that was dropped", self._options.group)
-        self._closing = asyncio.create_task(self.close(SHORT_WAIT), name="close a consumer")
-
-    async def _commit_at_exit(self) -> None:
-        """Wait for the automatic commits, but stay open for other ``atexit`` functions."""
-        if self._closing is not None:
-            await asyncio.wait([self._closing])
-        elif self._group is not None and not self._closed:
-            self._on_processed(self._progress.finished())
-            await self._group.offsets.flush_or_warn(SHORT_WAIT)
+    # -- partitions
 
     @property
     def assignment(self) -> list[TopicPartition]:
@@ -366,7 +195,8 @@ class Consumer(Generic[K, V]):
     @property
     def rebalances(self) -> int:
         """How many rebalances this consumer has taken part in."""
-        return self._group.core.counts.generations if isinstance(self._group, GroupSession) else 0
+        group = None if self._running is None else self._running.group
+        return group.core.counts.generations if isinstance(group, GroupSession) else 0
 
     async def wait_for_assignment(self, timeout: float | None = None) -> list[TopicPartition]:
         """Wait until the group's rebalance is complete, and return the assigned partitions.
@@ -375,37 +205,15 @@ class Consumer(Generic[K, V]):
             RequestTimeoutError: the rebalance was not complete within ``timeout`` seconds.
             GroupError, PegelError: the rebalance cannot complete.
         """
-        ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
-        _, buffer = await self._started(timeout)
-        group = self._group
-        if isinstance(group, GroupSession):
-            group.came_back()
-            try:
-                if not await group.settle(ends):
-                    raise RequestTimeoutError(
-                        f"group {self._options.group!r} did not settle in {span(timeout or 0)}"
-                    )
-            finally:
-                group.went_away(busy=self._progress.busy)
-            buffer.raise_trouble()
+        ends = _deadline(timeout)
+        running = await self._started(timeout)
+        if isinstance(running.group, GroupSession):
+            if not await running.group.settle(ends):
+                raise RequestTimeoutError(
+                    f"group {self._options.group!r} did not settle in {span(timeout or 0)}"
+                )
+            running.buffer.raise_trouble()
         return self.assignment
-
-    @property
-    def _is_new(self) -> bool:
-        """Whether this consumer's partitions are still unknown."""
-        if self._subscription.states:
-            return False
-        group = self._group
-        return self._fetcher is None or (
-            isinstance(group, GroupSession) and not group.stable.is_set()
-        )
-
-    async def _assigned(self, timeout: float | None = None) -> list[TopicPartition]:
-        """Return the assigned partitions; a new group member waits for its first assignment."""
-        if not self._is_new:
-            return self.assignment
-        wait = self._request_timeout if timeout is None else timeout
-        return await self.wait_for_assignment(wait)
 
     # -- reading
 
@@ -417,27 +225,6 @@ class Consumer(Generic[K, V]):
         """The next record; calling this means that the previous one has been processed."""
         return await self._next_record(BY_HAND)
 
-    async def _next_record(self, reader: object) -> ConsumerRecord[K, V]:
-        """The next record for ``reader``: a loop, or ``BY_HAND``."""
-        record = self._next_of_batch(reader)
-        if record is not None:
-            return record
-        take = partial(FetchBuffer.next_batch, records=None, singly=reader is not BY_HAND)
-        batch = await self._next(None, reader, take)
-        if batch is None:
-            raise StopAsyncIteration  # ``stop`` was called
-        if self._committing is None and self._group is not None:
-            loop = asyncio.get_running_loop()
-            self._committing = loop.call_later(_COMMIT_INTERVAL, self._commit_records, {})
-        record = self._progress.open(batch)
-        if self._stopped:  # by another thread or a signal, just now
-            self._progress.interrupt()
-        return record
-
-    def _next_of_batch(self, reader: object = BY_HAND) -> ConsumerRecord[K, V] | None:
-        """The next record if that needs no wait, because its batch is already being read."""
-        return self._progress.next_record(reader)
-
     def batches(self) -> AsyncIterator[ConsumerBatch[K, V]]:
         """Iterate over batches of records endlessly; this is the fastest way to read.
 
@@ -445,12 +232,6 @@ class Consumer(Generic[K, V]):
         batch that an earlier one did not finish. To wait for a limited time, use ``next_batch``.
         """
         return Loop(self._read_on)
-
-    async def _read_on(self, reader: object) -> ConsumerBatch[K, V]:
-        batch = await self._read(None, reader)
-        if batch is None:
-            raise StopAsyncIteration  # ``stop`` was called
-        return batch
 
     async def next_batch(self, timeout: float | None = None) -> ConsumerBatch[K, V] | None:
         """The next batch, or ``None`` if there is none within ``timeout`` seconds.
@@ -488,137 +269,9 @@ class Consumer(Generic[K, V]):
         """
         if max_records is not None and (type(max_records) is not int or max_records < 1):
             raise ValueError(f"max_records must be 1 or more, not {max_records!r}")
-        batches: dict[TopicPartition, ConsumerBatch[K, V]] = {}
-        records = max_records or self._batch_size
-
-        def take(buffer: FetchBuffer) -> ConsumerBatch | None:
-            return buffer.next_share(records, batches)
-
-        batch = await self._next(timeout, BY_HAND, take, records, across=True)
-        while batch is not None:
-            batches[TopicPartition(batch.topic, batch.partition)] = batch
-            batch = self._hand_out(BY_HAND, take)
-        return list(batches.values())
-
-    async def _read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
-        """``next_batch`` for ``reader``: a loop, or ``BY_HAND``."""
-        take = partial(FetchBuffer.next_batch, records=self._batch_size)
-        return await self._next(timeout, reader, take, self._batch_size)
-
-    async def _next(
-        self,
-        timeout: float | None,
-        reader: object,
-        take: _Take,
-        records: int | None = None,
-        *,
-        across: bool = False,
-    ) -> ConsumerBatch[K, V] | None:
-        """The next batch, to be returned or to be read record by record.
-
-        For ``records`` and ``across``, see ``FetchBuffer.is_filling``.
-        """
-        self._progress.enter(reader)
-        ends = None if timeout is None else asyncio.get_running_loop().time() + timeout
-        try:
-            fetcher, buffer = await self._started(timeout)
-        except _StillOpeningError:
-            return None
-        except ConnectionFailedError:
-            if timeout is not None and self._cluster.metadata.trouble is None:
-                return None  # no error so far, it just takes longer
-            raise
-        if (pause := self._turns.pause()) is not None:
-            await asyncio.sleep(pause)
-        group = self._group
-        self._progress.come_back(reader)
-        if group is not None:
-            self._on_processed(self._progress.finished())
-            group.came_back()
-        batch = None
-        try:
-            while True:
-                if records is not None and buffer.is_filling(records, across=across):
-                    await self._wait_while(partial(buffer.is_filling, records, across=across), ends)
-                if (batch := self._poll(buffer, reader, take)) is not None or self._stopped:
-                    break
-                if isinstance(group, GroupSession) and group.reader_work.due is not None:
-                    await group.reader_work.run()
-                    continue
-                try:
-                    await fetcher.wait(ends)
-                except TimeoutError:
-                    break
-        except PegelError:
-            await asyncio.sleep(0)  # a caller that retries at once lets other tasks run
-            raise
-        finally:
-            if group is not None:
-                group.went_away(busy=batch is not None)
-        return batch
-
-    async def _wait_while(self, is_filling: Callable[[], bool], ends: float | None) -> None:
-        assert self._fetcher is not None
-        self._fetcher.wake()
-        soon = asyncio.get_running_loop().time() + _FILL_TIMEOUT
-        with suppress(TimeoutError):
-            while is_filling() and not self._stopped:
-                await self._fetcher.wait(soon if ends is None else min(soon, ends))
-
-    def _poll(self, buffer: FetchBuffer, reader: object, take: _Take) -> ConsumerBatch[K, V] | None:
-        """Return a batch if the reader may have one now. Errors come before any backlog."""
-        group = self._group
-        for rest in self._progress.take_rests():  # also those of another task that was waiting
-            buffer.put_back(*rest)
-        if group is not None and group.failure is not None:  # others may own the partitions now
-            raise group.failure.with_traceback(None)
-        if self._closed:
-            raise ClosedError("the consumer is closed")
-        if self._stopped:
-            return None
-        if group is not None and not group.is_ready:
-            return None
-        buffer.raise_trouble(before_reading=True)
-        batch = self._hand_out(reader, take)
-        if batch is None:
-            buffer.raise_trouble()
-        return batch
-
-    def _hand_out(self, reader: object, take: _Take) -> ConsumerBatch[K, V] | None:
-        """Give ``reader`` the next batch that has been fetched and can be deserialized."""
-        assert self._fetcher is not None
-        assert self._buffer is not None
-        batch, deserializers = take(self._buffer), self._deserializers
-        if batch is None:
-            return None
-        if deserializers and not deserializers.can_read(batch.columns, self._fetcher.wake_readers):
-            self._buffer.put_back(self._state((batch.topic, batch.partition)), batch)
-            return None
-        self._progress.hand(batch, reader)
-        self._turns.on_batch()
-        if deserializers:
-            return DeserializedBatch(batch, deserializers)
-        return cast("ConsumerBatch[K, V]", batch)
-
-    def _commit_records(self, before: Mapping[TopicPartition, CommittedOffset]) -> None:
-        """Commit what a loop over records has processed so far; one batch may take minutes."""
-        self._committing = None
-        if not self._progress.busy or self._closed:
-            return
-        finished = self._progress.finished()
-        if finished != before:
-            self._on_processed(finished)
-        loop = asyncio.get_running_loop()
-        self._committing = loop.call_later(_COMMIT_INTERVAL, self._commit_records, finished)
-
-    def _on_processed(self, positions: Mapping[TopicPartition, CommittedOffset]) -> None:
-        if self._group is not None:
-            for tp, position in positions.items():
-                self._group.offsets.on_processed(tp, position)
-
-    def _on_moved(self, state: PartitionState, before: int) -> None:
-        if self._group is not None:
-            self._group.offsets.on_moved(state, before)
+        ends = _deadline(timeout)
+        poller = await self._poller(BY_HAND, timeout)
+        return [] if poller is None else await poller.next_batches(ends, max_records)
 
     # -- committed offsets
 
@@ -640,7 +293,7 @@ class Consumer(Generic[K, V]):
                 again whatever was read since the last commit.
             ValueError: no group, or ``commit="none"``. PegelError: not committed.
         """
-        group = await self._keeper(timeout)
+        group = (await self._started_or_leaving(timeout)).group
         if group is None or not self.has_group:
             raise ValueError('commits need a group, and commit="batch" or "manual"')
         if self._progress.in_transaction:
@@ -654,7 +307,7 @@ class Consumer(Generic[K, V]):
         else:
             chosen = next_offsets(offsets)
         if chosen:
-            wait = self._request_timeout if timeout is None else timeout
+            wait = self._lifecycle.timeout(timeout)
             try:
                 await group.offsets.commit(chosen, wait, in_hook=group.is_in_hook)
             except CommitFailedError as error:
@@ -672,62 +325,12 @@ class Consumer(Generic[K, V]):
         Raises:
             ValueError: no group. PegelError: the coordinator cannot be reached or refuses.
         """
-        group = await self._keeper(timeout)
+        group = (await self._started_or_leaving(timeout)).group
         if group is None:
             raise ValueError("offsets are kept by a group, and this consumer has none")
-        wait = self._request_timeout if timeout is None else timeout
+        wait = self._lifecycle.timeout(timeout)
         chosen = [as_partition(p) for p in partitions] or await self._assigned(wait)
         return await group.offsets.committed(chosen, wait)
-
-    async def _keep(
-        self,
-        coordinator: Coordinator,
-        offsets: Mapping[TopicPartition, CommittedOffset],
-        who: Identity | None,
-        timeout: float,
-        ids: TopicIds,
-    ) -> None:
-        """Commit offsets, by hand or automatically."""
-        await commit_offsets(coordinator, offsets, who, timeout, ids)
-
-    async def _keeper(self, timeout: float | None) -> GroupSession | StandaloneGroup | None:
-        """Return the group, even to hooks that run while the consumer is being closed."""
-        if not self._departing:
-            await self._started(timeout)
-        return self._group
-
-    async def _take_part(self, cluster: Cluster) -> InTransaction:
-        """Start a transaction that includes everything read since the last commit.
-
-        Raises:
-            ValueError: the consumer belongs to another client, has no group, or is in a
-                transaction.
-        """
-        if cluster is not self._cluster:
-            raise ValueError(
-                "the consumer belongs to another client, and a transaction to one cluster: make "
-                "consumer and producer with the same client"
-            )
-        await self._started()
-        group = self._group
-        if group is None or not self.has_group:
-            raise ValueError(
-                "a transaction commits what was read to a group: give the consumer a group, and "
-                'commit="batch" or "manual"'
-            )
-        if self._progress.in_transaction:
-            raise ValueError("the consumer is part of another transaction, which has to end first")
-        return InTransaction(self._progress, group, self._options, self._go_back)
-
-    def _go_back(self, marks: Sequence[RewindPoint]) -> None:
-        assert self._fetcher is not None
-        assert self._buffer is not None
-        for mark in marks:
-            if {mark.state.position, self._progress.position(mark.state)} != {mark.offset}:
-                mark.state.seek(mark.offset)
-                self._fetcher.hasten(mark.state.topic_partition)
-        if marks:
-            self._buffer.drop_stale()
 
     # -- positions
 
@@ -741,25 +344,13 @@ class Consumer(Generic[K, V]):
         Raises:
             KeyError: the partition is not assigned. ValueError: a negative offset.
         """
-        if not isinstance(offset, SupportsIndex):
-            raise TypeError(
-                f"an offset must be an int, not {type(offset).__name__}: {offset!r:.200}"
-            )
-        offset = offset.__index__()
-        if offset < 0:
-            raise ValueError(f"an offset must be 0 or more, not {offset}")
+        offset = as_offset(offset)
         if self._is_revoked(partition):
             return
-        state = self._state(partition)
-        finished = self._progress.on_seek(state, offset)
-        if finished is not None:
-            self._on_processed({state.topic_partition: finished})
-        if self._group is not None:
-            self._group.offsets.on_seek(state.topic_partition, offset)
-        state.seek(offset)
-        if self._fetcher is not None and self._buffer is not None:
-            self._buffer.drop_stale()
-            self._fetcher.hasten(state.topic_partition)
+        if self._running is None:
+            self._state(partition).seek(offset)
+        else:
+            self._running.seeker.seek(self._state(partition), offset)
 
     async def seek_to_beginning(self, *partitions: TopicPartition | tuple[str, int]) -> None:
         """Read these partitions (default: all) from the first record that still exists."""
@@ -782,31 +373,11 @@ class Consumer(Generic[K, V]):
         """
         await self._seek_to_time(to_milliseconds(timestamp), partitions)
 
-    async def _seek_to_time(
-        self, time: int, partitions: Sequence[TopicPartition | tuple[str, int]]
-    ) -> None:
-        await self._started()
-        chosen = [as_partition(p) for p in partitions] or await self._assigned()
-        for tp in chosen:
-            self._state(tp)
-        found = await self._offsets(dict.fromkeys(chosen, time))
-        for tp, offset in found.items():
-            self.seek(tp, offset)
-
     async def position(self, partition: TopicPartition | tuple[str, int]) -> int:
         """Offset of the next record that will be returned."""
-        group = await self._keeper(None)
-        assert self._fetcher is not None
-        state = self._state(partition)
-        tp = state.topic_partition
-        if group is not None and state.needs_start:  # one request serves all partitions
-            wait = self._request_timeout
-            await group.offsets.find_positions(self.assignment, wait)
-        while state.reset_time is not None and self._subscription.states.get(tp) is state:
-            generation = state.generation
-            found = await self._offsets({tp: state.reset_time})
-            if state.generation == generation:
-                self._fetcher.positions.on_found(state, found[tp])
+        running = await self._started_or_leaving(None)
+        state, group = self._state(partition), running.group
+        await running.seeker.find_position(state)
         return self._progress.position(state, processed=group is not None and group.is_in_hook)
 
     def lag(self, partition: TopicPartition | tuple[str, int]) -> int | None:
@@ -816,12 +387,8 @@ class Consumer(Generic[K, V]):
         """
         if self._is_revoked(partition):
             return None
-        state = self._state(partition)
-        if UNKNOWN in {state.high_watermark, state.position}:
-            return None
-        committed = self._options.isolation_level == 1
-        end = state.last_stable_offset if committed else state.high_watermark
-        return max(0, end - self._progress.position(state))
+        read_committed = self._options.isolation_level == 1
+        return lag_of(self._state(partition), self._progress, read_committed=read_committed)
 
     def reached(self, ends: Mapping[TopicPartition, int]) -> bool:
         """Whether every partition in ``ends`` has been read up to that offset.
@@ -832,24 +399,18 @@ class Consumer(Generic[K, V]):
         records, its position is known only after a broker has responded, and that does not produce
         a batch.
         """
-        states = self._subscription.states
-        position = self._progress.position
-        return not self._is_new and all(
-            tp in states and (not end or position(states[tp]) >= end) for tp, end in ends.items()
-        )
+        return not self._is_new and has_reached(ends, self._subscription, self._progress)
 
     async def beginning_offsets(self) -> dict[TopicPartition, int]:
         """Offset of the first record in each assigned partition."""
-        await self._started()
-        return await self._offsets(dict.fromkeys(await self._assigned(), EARLIEST))
+        return await self._offsets_at(EARLIEST)
 
     async def end_offsets(self) -> dict[TopicPartition, int]:
         """Offset after the last readable record in each assigned partition.
 
         A new member of a group first waits for its partitions.
         """
-        await self._started()
-        return await self._offsets(dict.fromkeys(await self._assigned(), LATEST))
+        return await self._offsets_at(LATEST)
 
     async def offsets_at(self, timestamp: int | datetime) -> dict[TopicPartition, int]:
         """Return each assigned partition's first offset at or after ``timestamp``.
@@ -857,13 +418,9 @@ class Consumer(Generic[K, V]):
         A partition without such a record gets its end offset. For ``timestamp``, see
         ``seek_to_time``.
         """
-        time = to_milliseconds(timestamp)
-        await self._started()
-        return await self._offsets(dict.fromkeys(await self._assigned(), time))
+        return await self._offsets_at(to_milliseconds(timestamp))
 
-    async def _offsets(self, times: Mapping[TopicPartition, int]) -> dict[TopicPartition, int]:
-        timeout, level = self._request_timeout, self._options.isolation_level
-        return await find_offsets(self._cluster, times, timeout=timeout, isolation_level=level)
+    # -- choosing what to read
 
     def pause(self, *partitions: TopicPartition | tuple[str, int]) -> None:
         """Return no records of these partitions until ``resume``.
@@ -894,19 +451,8 @@ class Consumer(Generic[K, V]):
             self._warn_of_no_partitions("resume")
         for state in self._still_assigned(partitions):
             state.paused, state.stopped = False, None
-            if self._buffer is not None:
-                self._buffer.resume(state.topic_partition)
-
-    def _warn_of_no_partitions(self, method: str) -> None:
-        """Warn once. "None" cannot mean "all", because programs pass lists that may be empty."""
-        if method not in self._warned_of:
-            self._warned_of.add(method)
-            _log.warning(
-                "%s() without partitions does nothing; for all of them, call "
-                "%s(*consumer.assignment)",
-                method,
-                method,
-            )
+            if self._running is not None:
+                self._running.buffer.resume(state.topic_partition)
 
     def assign(self, partitions: Iterable[TopicPartition | tuple[str, int]]) -> None:
         """Read exactly these partitions from now on; those already assigned keep their positions.
@@ -916,24 +462,142 @@ class Consumer(Generic[K, V]):
         Raises:
             ValueError: the partitions of this consumer are assigned by a group.
         """
-        if self._options.group is not None and (self._topics or self._fetcher is None):
+        if self._options.group is not None and (self._choice.topics or self._running is None):
             raise ValueError("a group decides which partitions its members read")
         chosen = [as_partition(p) for p in partitions]
-        self._topics, self._names = Topics(), ()
-        if self._watch is not None:
-            self._watch.end()
-        self._on_processed(self._progress.finished())
-        kept = set(chosen)
-        for tp in self.assignment:
-            if tp not in kept:
-                self._subscription.remove(tp)
-        if isinstance(self._group, StandaloneGroup):
-            self._subscription.add(chosen, None)
-            self._group.on_assigned(chosen)
+        if self._running is None:
+            self._choice.replace(chosen)
         else:
-            self._subscription.add(chosen, self._reset_time)
-        if self._buffer is not None:
-            self._buffer.drop_stale()
+            self._running.assign(chosen)
+
+    # -- internal: starting on the first call that needs it
+
+    async def _started(self, timeout: float | None = None) -> RunningConsumer[K, V]:
+        self._cluster.pool.check_loop()
+        if self._running is None and not self._closed:
+            await self._start(timeout)
+        self._lifecycle.check_open()
+        assert self._running is not None
+        return self._running
+
+    async def _started_or_leaving(self, timeout: float | None) -> RunningConsumer[K, V]:
+        """As ``_started``, but callbacks that run while the consumer is being closed get it too."""
+        if self._running is not None and self._running.is_leaving:
+            return self._running
+        return await self._started(timeout)
+
+    async def _start(self, timeout: float | None) -> None:
+        metadata, choice = self._cluster.metadata, self._choice
+        wait = self._lifecycle.timeout(timeout)
+        ends = asyncio.get_running_loop().time() + wait
+        partitions = await choice.find_partitions(wait)
+        if choice.topics.patterns and not self._cluster.pool.greeted:
+            await metadata.refresh(timeout=wait)  # to know which protocol the brokers offer
+        if self._closed:
+            return
+        left = None if timeout is None else ends - asyncio.get_running_loop().time()
+        origin = await self._opening.origin(choice.topics, partitions, left)
+        if origin is None:
+            raise _StillOpeningError(f"the consumer did not find its start within {span(wait)}")
+        # The look-ups have refreshed the metadata, and a topic may have other partitions now.
+        partitions = await choice.find_partitions(wait)
+        watch = await choice.watch_patterns()
+        if self._closed or self._running is not None:
+            if watch is not None:
+                watch.end()
+            return  # closed in the meantime, or another call was faster
+        # No await until ``_running`` is set: a second fetcher would take records that nobody reads.
+        self._running = RunningConsumer(
+            cluster=self._cluster,
+            options=self._options,
+            lifecycle=self._lifecycle,
+            choice=choice,
+            subscription=self._subscription,
+            progress=self._progress,
+            stats=self._stats,
+            hooks=self._hooks,
+            heartbeat_runner=self._heartbeat_runner,
+            deserializers=self._deserializers,
+            transaction_wait=self._transaction_wait,
+            keep=self._keep,
+            starts=origin.starts,
+        )
+        metadata.listen(self._on_metadata)
+        choice.follow(partitions, watch)
+        await self._running.start_at(origin, wait)
+
+    def _on_metadata(self) -> None:
+        # The client refers to its consumers only weakly. This listener keeps a running one alive,
+        # so that the client closes it even if the program has dropped it.
+        self._choice.add_new_partitions()
+
+    # -- internal: reading. A ``reader`` is one loop over the consumer, or ``BY_HAND``.
+
+    async def _poller(self, reader: object, timeout: float | None) -> Poller[K, V] | None:
+        """Begin a read; returns ``None`` if starting takes longer than ``timeout`` seconds."""
+        self._progress.enter(reader)
+        try:
+            return (await self._started(timeout)).poller
+        except _StillOpeningError:
+            return None
+        except ConnectionFailedError:
+            if timeout is not None and self._cluster.metadata.trouble is None:
+                return None  # no error so far, it just takes longer
+            raise
+
+    async def _read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
+        ends = _deadline(timeout)
+        poller = await self._poller(reader, timeout)
+        return None if poller is None else await poller.next_batch(reader, ends)
+
+    async def _read_on(self, reader: object) -> ConsumerBatch[K, V]:
+        batch = await self._read(None, reader)
+        if batch is None:
+            raise StopAsyncIteration  # ``stop`` was called
+        return batch
+
+    async def _next_record(self, reader: object) -> ConsumerRecord[K, V]:
+        record = self._next_of_batch(reader)
+        if record is not None:
+            return record
+        self._progress.enter(reader)
+        return await (await self._started()).poller.open_batch(reader)
+
+    def _next_of_batch(self, reader: object = BY_HAND) -> ConsumerRecord[K, V] | None:
+        """The next record if that needs no wait, because its batch is already being read."""
+        return self._progress.next_record(reader)
+
+    # -- internal: the partitions that the program names
+
+    @property
+    def _is_new(self) -> bool:
+        """Whether this consumer's partitions are still unknown."""
+        if self._subscription.states:
+            return False
+        if self._running is None:
+            return True
+        group = self._running.group
+        return isinstance(group, GroupSession) and not group.stable.is_set()
+
+    async def _assigned(self, timeout: float | None = None) -> list[TopicPartition]:
+        """Return the assigned partitions; a new group member waits for its first assignment."""
+        if not self._is_new:
+            return self.assignment
+        return await self.wait_for_assignment(self._lifecycle.timeout(timeout))
+
+    async def _offsets_at(
+        self, time: int, partitions: Sequence[TopicPartition | tuple[str, int]] = ()
+    ) -> dict[TopicPartition, int]:
+        """Look up the offsets of these partitions (default: all). Raises KeyError."""
+        running = await self._started()
+        chosen = [self._state(p).topic_partition for p in partitions] or await self._assigned()
+        return await running.seeker.offsets_at(time, chosen)
+
+    async def _seek_to_time(
+        self, time: int, partitions: Sequence[TopicPartition | tuple[str, int]]
+    ) -> None:
+        for tp, offset in (await self._offsets_at(time, partitions)).items():
+            self.seek(tp, offset)
 
     def _is_revoked(self, partition: TopicPartition | tuple[str, int]) -> bool:
         return as_partition(partition) in self._subscription.revoked
@@ -951,32 +615,84 @@ class Consumer(Generic[K, V]):
             raise KeyError(f"{tp} is not assigned to this consumer{advice}")
         return state
 
-    async def _started(self, timeout: float | None = None) -> tuple[Fetcher, FetchBuffer]:
-        self._cluster.pool.check_loop()
-        if self._fetcher is None and not self._closed:
-            await self._start(timeout)
-        if self._closed:
-            raise ClosedError("the consumer is closed")
-        assert self._fetcher is not None
-        assert self._buffer is not None
-        return self._fetcher, self._buffer
+    def _warn_of_no_partitions(self, method: str) -> None:
+        """Warn once. "None" cannot mean "all", because programs pass lists that may be empty."""
+        if method not in self._warned_of:
+            self._warned_of.add(method)
+            _log.warning(
+                "%s() without partitions does nothing; for all of them, call "
+                "%s(*consumer.assignment)",
+                method,
+                method,
+            )
 
-    def _on_metadata(self) -> None:
-        """Start reading any new partitions of the topics, from their beginning."""
-        if self._group is None:
-            self._add_partitions(EARLIEST)
+    # -- internal: for the client, its producers, and interceptors
 
-    def _on_topics(self, names: tuple[str, ...]) -> None:
-        """Switch to the topics that now match the patterns."""
-        self._names = names
-        for tp in self.assignment:
-            if tp.topic not in names:
-                self._subscription.remove(tp)
-        self._add_partitions(self._reset_time if self._fetcher is None else EARLIEST)
+    @property
+    def _closed(self) -> bool:
+        return self._lifecycle.is_closed
 
-    def _add_partitions(self, reset_time: int) -> None:
-        for name in self._names:
-            topic = self._cluster.metadata.view.topics.get(name)
-            if topic is not None:
-                new = [TopicPartition(name, p.index) for p in topic.partitions]
-                self._subscription.add(new, reset_time)
+    @property
+    def _has_hooks(self) -> bool:
+        return self._hooks != RebalanceCallbacks()
+
+    def _on_closing(self) -> None:
+        """Decide on the commits that are held back; call this in the task that asks to close."""
+        if self._running is not None and not self._closed:
+            self._running.on_closing()
+
+    def _on_dropped(self) -> None:
+        """Start to close a synchronous consumer that the program can no longer reach.
+
+        One with ``on_revoked`` or ``on_lost`` stays open until its client is closed: those may have
+        records to store, and can run only inside a call of the program.
+        """
+        if self._closed or self._hooks.revoked or self._hooks.lost:
+            return
+        if self._choice.is_left_to_group:
+            _log.info("group %r: closing a consumer that was dropped", self._options.group)
+        self._closing = asyncio.create_task(self.close(SHORT_WAIT), name="close a consumer")
+
+    async def _commit_at_exit(self) -> None:
+        """Wait for the automatic commits, but stay open for other ``atexit`` functions."""
+        if self._closing is not None:
+            await asyncio.wait([self._closing])
+        elif self._running is not None and not self._closed:
+            await self._running.flush_commits()
+
+    async def _take_part(self, cluster: Cluster) -> InTransaction:
+        """Start a transaction that includes everything read since the last commit.
+
+        Raises:
+            ValueError: the consumer belongs to another client, has no group, or is in a
+                transaction.
+        """
+        if cluster is not self._cluster:
+            raise ValueError(
+                "the consumer belongs to another client, and a transaction to one cluster: make "
+                "consumer and producer with the same client"
+            )
+        running = await self._started()
+        if running.group is None or not self.has_group:
+            raise ValueError(
+                "a transaction commits what was read to a group: give the consumer a group, and "
+                'commit="batch" or "manual"'
+            )
+        if self._progress.in_transaction:
+            raise ValueError("the consumer is part of another transaction, which has to end first")
+        return InTransaction(self._progress, running.group, self._options, running.seeker.rewind)
+
+    async def _keep(
+        self,
+        coordinator: Coordinator,
+        offsets: Mapping[TopicPartition, CommittedOffset],
+        who: Identity | None,
+        timeout: float,
+        ids: TopicIds,
+    ) -> None:
+        """Commit offsets, by hand or automatically."""
+        await commit_offsets(coordinator, offsets, who, timeout, ids)
+
+
+def _deadline(timeout: float | None) -> float | None:
+    return None if timeout is None else asyncio.get_running_loop().time() + timeout

@@ -54,7 +54,8 @@ async def test_any_mix_of_reads_returns_each_record_once_and_in_order(site, seed
                 assert record.offset == expected[record.partition]
                 expected[record.partition] += 1
         assert await consumer.next_batches(timeout=0.5) == []
-        assert consumer._fetcher.buffered_bytes == consumer._buffer._open_bytes == 0
+        running = consumer._running
+        assert running.fetcher.buffered_bytes == running.buffer._open_bytes == 0
     assert await site.offsets() == expected
 
 

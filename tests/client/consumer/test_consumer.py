@@ -269,7 +269,7 @@ async def test_prefetching_is_limited() -> None:
         ) as consumer:
             first = await consumer.next_batch()
             assert first is not None
-            fetcher = consumer._fetcher
+            fetcher = consumer._running.fetcher
             assert fetcher is not None
             most = count = 0
             while count < 20_000 - len(first):

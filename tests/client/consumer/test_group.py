@@ -85,7 +85,7 @@ async def test_reading_single_records_commits_the_completed_ones() -> None:
 async def test_a_slow_loop_over_records_commits_before_its_batch_ends(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("pegel.consumer.consumer._COMMIT_INTERVAL", 0.01)
+    monkeypatch.setattr("pegel.consumer.polling._COMMIT_INTERVAL", 0.01)
     async with connected() as (cluster, client):
         fill(cluster, 10)
         async with member(client) as consumer:
@@ -461,7 +461,7 @@ async def test_a_commit_rejected_during_a_rebalance_is_repeated_in_the_next_gene
             await drain(consumer, [], 40)
             await consumer.next_batch(timeout=0.01)
             await committed(cluster, 10, *T)
-            session = consumer._group
+            session = consumer._running.group
             assert isinstance(session, GroupSession)
             cluster.script(ApiKey.JOIN_GROUP, *[ErrorCode.COORDINATOR_LOAD_IN_PROGRESS] * 1000)
             cluster.script(ApiKey.OFFSET_COMMIT, ErrorCode.ILLEGAL_GENERATION)
@@ -486,7 +486,7 @@ async def test_errors_of_manual_commits_during_a_rebalance_are_not_retriable(
         fill(cluster, 10)
         async with member(client, commit="manual") as consumer:
             await consumer.next_batch()
-            session = consumer._group
+            session = consumer._running.group
             assert isinstance(session, GroupSession)
             cluster.script(ApiKey.JOIN_GROUP, *[ErrorCode.COORDINATOR_LOAD_IN_PROGRESS] * 10)
             cluster.script(ApiKey.OFFSET_COMMIT, code)

@@ -159,7 +159,7 @@ async def test_a_lost_response_does_not_cost_a_member_its_partitions() -> None:
                 epoch = group.epoch
                 group.rebalance(cluster)
                 cluster.script(ApiKey.CONSUMER_GROUP_HEARTBEAT, Fault.DROP_AFTER)
-                while one._group.core.generation == epoch:
+                while one._running.group.core.generation == epoch:
                     await one.next_batch(timeout=0.01)
             assert sorted(one.assignment) == T
         assert not lost

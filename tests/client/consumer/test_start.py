@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import gc
+import weakref
 
 import pytest
 
@@ -51,3 +53,15 @@ async def test_a_consumer_closed_while_it_starts_does_not_join_its_group() -> No
         with pytest.raises(ClosedError):
             await starting
         assert not cluster.groups
+
+
+async def test_a_running_consumer_that_the_program_has_dropped_is_closed_with_its_client() -> None:
+    async with connected() as (_, client):
+        consumer = client.consumer("t")
+        await consumer.start()
+        dropped = weakref.ref(consumer)
+        del consumer
+        gc.collect()
+        consumer = dropped()
+    with pytest.raises(ClosedError, match="the consumer is closed"):
+        await consumer.next_batch(timeout=0)

@@ -61,7 +61,7 @@ def test_a_commit_that_was_refused_after_the_last_read_is_raised():
         for _ in consumer.batches():
             cluster.script(ApiKey.OFFSET_COMMIT, *[ErrorCode.GROUP_AUTHORIZATION_FAILED] * 5)
             consumer.stop()
-        wait_until(lambda: consumer._inner._fetcher.error, "the commit has failed")
+        wait_until(lambda: consumer._inner._running.fetcher.error, "the commit has failed")
         with pytest.raises(pegel.PegelError) as raised:
             consumer.close()
         assert raised.value.code == ErrorCode.GROUP_AUTHORIZATION_FAILED

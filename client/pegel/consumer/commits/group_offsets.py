@@ -241,6 +241,11 @@ class GroupOffsets:
 
     # -- automatic commits
 
+    def note_processed(self) -> None:
+        """Pass what the program has finished of its current batches to ``on_processed``."""
+        for tp, position in self._progress.finished().items():
+            self.on_processed(tp, position)
+
     def on_processed(self, tp: TopicPartition, position: CommittedOffset) -> None:
         """The program has processed everything before ``position``."""
         self._own_starts.pop(tp, None)

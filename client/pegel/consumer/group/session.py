@@ -176,6 +176,13 @@ class GroupSession:
 
     async def settle(self, ends: float | None) -> bool:
         """Wait for the end of a rebalance, or for an error; False if the time ``ends`` before."""
+        self.came_back()
+        try:
+            return await self._run_hooks_until_stable(ends)
+        finally:
+            self.went_away(busy=self._progress.busy)
+
+    async def _run_hooks_until_stable(self, ends: float | None) -> bool:
         runs_hooks = not self._progress.is_read_by_another()
         while True:
             if runs_hooks and self.reader_work.due is not None:

@@ -1,0 +1,28 @@
+"""How far the reader is behind the ends of its partitions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from pegel.consumer.reading.progress import Progress
+from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
+from pegel.types import TopicPartition
+
+
+def lag_of(state: PartitionState, progress: Progress, *, read_committed: bool) -> int | None:
+    """Return the offsets between the reader and the partition's end; ``None`` if not known yet."""
+    if UNKNOWN in {state.high_watermark, state.position}:
+        return None
+    end = state.last_stable_offset if read_committed else state.high_watermark
+    return max(0, end - progress.position(state))
+
+
+def has_reached(
+    ends: Mapping[TopicPartition, int], subscription: Subscription, progress: Progress
+) -> bool:
+    """Whether each partition in ``ends`` is assigned, and has been read up to that offset."""
+    states = subscription.states
+    return all(
+        tp in states and (not end or progress.position(states[tp]) >= end)
+        for tp, end in ends.items()
+    )
