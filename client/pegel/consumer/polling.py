@@ -7,7 +7,7 @@ Every way of reading ends up in ``Poller._poll``. A ``reader`` is one loop over 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Generic, cast
@@ -58,10 +58,12 @@ class Poller(Generic[K, V]):
         self._turns = LoopTurns(clock)
         self._commit_timer: asyncio.TimerHandle | None = None  # while records are read singly
 
-    async def next_batch(self, reader: object, ends: float | None) -> ConsumerBatch[K, V] | None:
+    def next_batch(
+        self, reader: object, ends: float | None
+    ) -> Awaitable[ConsumerBatch[K, V] | None]:
         """Return a batch of one partition; ``None`` at the deadline, or after ``stop``."""
         take = partial(FetchBuffer.next_batch, records=self._batch_size)
-        return await self._poll(reader, ends, take, self._batch_size)
+        return self._poll(reader, ends, take, self._batch_size)
 
     async def next_batches(
         self, ends: float | None, max_records: int | None

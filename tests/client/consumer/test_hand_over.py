@@ -235,5 +235,5 @@ def test_each_state_leads_to_every_state_of_its_machine_and_to_no_other(machine)
 
 
 def test_an_event_that_is_not_in_the_table_is_refused():
-    with pytest.raises(AssertionError, match="DRAINED is not legal"):
+    with pytest.raises(AssertionError, match=r"DRAINED.* is not legal in .*NONE"):
         after(Stage.NONE, Event.DRAINED)

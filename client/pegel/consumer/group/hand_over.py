@@ -9,14 +9,14 @@ runs the rebalance callbacks and sends the commits.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from enum import Enum, auto
-from typing import Literal, TypeAlias, TypeVar, cast
+from enum import StrEnum, auto
+from typing import Literal, TypeAlias, TypeVar
 
 from pegel.consumer.members.member_steps import without
 from pegel.types import TopicPartition
 
 
-class Stage(Enum):
+class Stage(StrEnum):
     """How far the current hand-over has got."""
 
     NONE = auto()  # No partitions are changing hands.
@@ -25,21 +25,21 @@ class Stage(Enum):
     AT_REST = auto()  # Offsets are committed, the callback runs, and the partitions change hands.
 
 
-class Program(Enum):
+class Program(StrEnum):
     """Whether the program has records that it may not have processed yet."""
 
     RESTING = auto()
     PROCESSING = auto()
 
 
-class Callback(Enum):
+class Callback(StrEnum):
     """Whether a rebalance callback is running."""
 
     IDLE = auto()
     RUNNING = auto()
 
 
-class Gathered(Enum):
+class Gathered(StrEnum):
     """What has become of the records that the program gathers in order to store them later.
 
     An ``on_revoked`` or ``on_lost`` that ends early may have dropped records of any partition.
@@ -50,7 +50,7 @@ class Gathered(Enum):
     IN_DOUBT_UNREPORTED = auto()  # The program may have taken a cancellation for an empty read.
 
 
-class Event(Enum):
+class Event(StrEnum):
     """What can happen to one of the machines."""
 
     HAND_OVER_BEGAN = auto()
@@ -102,10 +102,10 @@ TRANSITIONS: Mapping[State, Mapping[Event, State]] = {
 
 def after(state: _State, event: Event) -> _State:
     """Return the next state. Raises AssertionError if ``TRANSITIONS`` does not allow the event."""
-    following = TRANSITIONS[state].get(event)
-    if following is None:
-        raise AssertionError(f"{event} is not legal in {state}")
-    return cast("_State", following)
+    try:
+        return TRANSITIONS[state][event]  # type: ignore[return-value]  # of the same machine
+    except KeyError:
+        raise AssertionError(f"{event!r} is not legal in {state!r}") from None
 
 
 class HandOver:
