@@ -246,6 +246,7 @@ class SimLoop(asyncio.AbstractEventLoop):
         self.paused = False
         self._still = False  # dead or paused
         self.problems: list[str] = []
+        self.on_write: Callable[[bytes], None] | None = None  # set by a ``SlowProcessor``
         self._scheduler = scheduler
         self._rate = rate
         self._offset = offset
@@ -260,6 +261,9 @@ class SimLoop(asyncio.AbstractEventLoop):
 
     def time(self) -> float:
         return self._scheduler.now * self._rate + self._offset + self._ahead
+
+    def shift_clock(self, seconds: float) -> None:
+        self._ahead += seconds
 
     def call_soon(self, callback: Any, *args: Any, context: Any = None) -> Any:
         # Futures and tasks pass a context, and do not use the return value.

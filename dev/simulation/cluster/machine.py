@@ -11,6 +11,7 @@ from typing import Any
 from dev.simulation.cluster.disk import SimDisk, SimDiskQueue
 from dev.simulation.cluster.kernel import Scheduler, SimLoop
 from dev.simulation.cluster.network import Network
+from dev.simulation.cluster.processor import SlowProcessor
 from pegel.runtime import World
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.node.errors import NodeError
@@ -50,6 +51,7 @@ class Machine:
         self.powered = True
         self.lost_power = False  # at any time so far
         self.graveyard: list[SimLoop] = []
+        self._processor: SlowProcessor | None = None
         self._lives = 0
         self._boots = 0
         self.boot()
@@ -76,7 +78,14 @@ class Machine:
             lambda name: SimDiskQueue(self.scheduler, loop, self.disk),
             Random(self.random.getrandbits(64)),
             lambda: self.disk.work,  # of the current job in a disk queue
+            thread_wait_time=lambda: self._processor.waited if self._processor else 0.0,
         )
+
+    def slow_down(self, share: float) -> SlowProcessor:
+        """Give the running process only this share of a core."""
+        assert self.loop is not None
+        self._processor = SlowProcessor(self.scheduler, self.loop, share, self.random)
+        return self._processor
 
     def end_process(self) -> None:
         """The process has died or exited; the page cache stays."""

@@ -240,6 +240,8 @@ class _Connect:
     def on_answer(self, _: None) -> None:
         if self.over or self.loop.dead or self.host in self.network.off:
             return
+        if self.future.cancelled():  # A slow process has yet to run the cancelled task.
+            return
         listener = self.network.listeners.get(self.address)
         if listener is None:
             self.fail(ConnectionRefusedError(errno.ECONNREFUSED, "Connection refused"))

@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 from dev.simulation.cluster.checks import Checker, Observer
 from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.lifecycle import bring_up, until_healthy
+from pegel import Tls
 
 # Simulated seconds between an acknowledgement and the next write.
 WRITE_PAUSE = 0.04
@@ -23,11 +24,11 @@ T = TypeVar("T")
 class Story:
     """A cluster of three with the topic "t" (one partition, RF 3, min ISR 2) and one client."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, tls: Tls | None = None) -> None:
         self.cluster = cluster
         self.checker = Checker(cluster)
         cluster.look = self.checker.step
-        self.loop, self.client, _ = cluster.client("client")
+        self.loop, self.client, _ = cluster.client("client", tls)
 
     def pass_time(self, seconds: float) -> None:
         """Advance the time, checking the invariants after each step and at the end."""
@@ -86,9 +87,9 @@ def story(seed: int = 1, shape: Shape | None = None) -> Iterator[Story]:
         cluster.close()
 
 
-def begin_story(cluster: Cluster) -> Story:
+def begin_story(cluster: Cluster, tls: Tls | None = None) -> Story:
     """Start the cluster and create the topic. The caller installs an ``Observer`` first."""
-    told = Story(cluster)
+    told = Story(cluster, tls)
     bring_up(cluster, partial(told.pass_time, STEP))
     config = {"min.insync.replicas": 2}
     told.run(told.client.create_topic("t", partitions=1, replication=3, config=config), 10.0)

@@ -281,8 +281,10 @@ class SimTransport(asyncio.Transport):
     def write(self, data: Any) -> None:
         if self._closing or self.vanished or not len(data):
             return
-        out = self.out
-        out.send(bytes(data))
+        out, data = self.out, bytes(data)
+        if self.loop.on_write is not None:
+            self.loop.on_write(data)
+        out.send(data)
         if out.unread > SEND_WINDOW_BYTES + HIGH_WATER_BYTES and not self._writing_paused:
             self._writing_paused = True
             self._protocol.pause_writing()
