@@ -47,8 +47,7 @@ class Controller:
         self.metadata: asyncio.Queue[m.MetadataFetchResponse] = asyncio.Queue()
         self.takes = 0.0  # how long each response takes
         self.epoch = 10
-        self.drops = 0
-        self.timeouts: list[float] = []  # of heartbeats
+        self.doubts = 0
         self.answer_to_heartbeats: asyncio.Event | None = None  # they wait for it
         self.hangs = False
         self.lost: list[Exception] = []  # what happens to reports of log end offsets
@@ -74,7 +73,6 @@ class Controller:
                 raise self.lost.pop()
             return ReportLogEndsResponse()
         assert method == "heartbeat"
-        self.timeouts.append(timeout)
         if self.answer_to_heartbeats is not None:
             await self.answer_to_heartbeats.wait()
         answer = self.heartbeats.pop(0) if len(self.heartbeats) > 1 else self.heartbeats[0]
@@ -82,8 +80,8 @@ class Controller:
             raise answer
         return answer
 
-    def drop(self) -> None:
-        self.drops += 1
+    def doubt(self) -> None:
+        self.doubts += 1
         self.hangs = False  # the next connection goes to a different controller
 
 

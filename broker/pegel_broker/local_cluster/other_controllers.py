@@ -60,9 +60,10 @@ async def ask_for_leaders(
 
     async def ask(other: int, address: tuple[str, int]) -> None:
         try:
-            connection, response = await open_rpc(
-                network, _NoRequests(), address, hello, TIMEOUT, secrets
-            )
+            async with asyncio.timeout(TIMEOUT):
+                connection, response = await open_rpc(
+                    network, _NoRequests(), address, hello, secrets
+                )
         except (RpcRefusedError, RpcClosedError):
             leaders[other] = None
             return

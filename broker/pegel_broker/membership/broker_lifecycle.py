@@ -18,6 +18,8 @@ from pegel.runtime.ticks import next_tick
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
 from pegel_broker.membership.load_meter import LoadMeter
 from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
+from pegel_controller.control.heartbeat_gaps import SILENCE_MAX
+from pegel_controller.control.slow_brokers import BUSY_PERCENT
 from pegel_controller.metadata import MetadataDelta, MetadataImage, decode_records, decode_snapshot
 from pegel_controller.metadata.extension import MetadataExtension
 from pegel_controller.rpc import messages as m
@@ -35,13 +37,9 @@ EAGER_INTERVAL = 0.010
 LOG_ENDS_INTERVAL = 0.050
 REGISTER_TIMEOUT = 5.0
 REGISTER_RETRY = 0.100
-# A controller that does not respond within this time is considered hung. If it is only slow, that
-# costs milliseconds, because it responds on a new connection just as soon. A slow controller disk
-# delays only the heartbeats of brokers that it is deciding about. On a busy machine, the new
-# connection is slow as well, so each further failure in succession doubles the time. After a
-# response, the next one may take twice as long.
-HEARTBEAT_TIMEOUT = 0.600
-HEARTBEAT_TIMEOUT_MAX = 4.800
+# Seconds after which a response is late. The broker then looks for another active controller, and
+# prepares for the end of its lease, but it goes on waiting for the response.
+HEARTBEAT_LATE_AFTER = 0.600
 # If its disk has not responded to any write or read for this long (broker.disk.timeout.ms), a
 # broker asks to be fenced, so that others become leaders: it cannot acknowledge anything, or can
 # serve only what is in memory. It keeps its session, and returns as soon as the disk responds.
@@ -97,6 +95,9 @@ class BrokerSession:
         # For recent heartbeats: when the response arrived, and the metadata index at that time.
         self._known: deque[tuple[float, int]] = deque(maxlen=KNOWN_MAX)
         self._answered_at = world.clock.monotonic()
+        # Whether the event loop has mostly waited for a processor, at some time since the last
+        # response to a heartbeat.
+        self.was_starved = False
         self._first_index = -1  # when startup was complete
         self.disk_timeout = disk_timeout
         # When a heartbeat first found that the disk had used up half of that time.
@@ -116,7 +117,6 @@ class BrokerSession:
         self._woken = False
         self._wakeup = BroadcastEvent()  # ends the wait for the next heartbeat
         self._tasks: list[asyncio.Task[None]] = []
-        self._heartbeat_timeout = HEARTBEAT_TIMEOUT
         self._silence: asyncio.TimerHandle  # while a heartbeat waits for its response
 
     @property
@@ -236,7 +236,7 @@ class BrokerSession:
             try:
                 response = await self._channel.call("register_broker", request, REGISTER_TIMEOUT)
             except ControllerUnavailableError:
-                self._channel.drop()  # it hangs: another controller may be active by now
+                self._channel.doubt()  # another controller may be active by now
                 raise
             assert isinstance(response, m.RegisterBrokerResponse)
             if response.has_rival:
@@ -286,20 +286,13 @@ class BrokerSession:
             )
         self._expect_response()
         try:
-            response = await self._channel.call("heartbeat", request, self._heartbeat_timeout)
-        except ControllerUnavailableError:
-            self._channel.drop()
-            self._heartbeat_timeout = min(2 * self._heartbeat_timeout, HEARTBEAT_TIMEOUT_MAX)
-            raise
+            response = await self._channel.call("heartbeat", request, SILENCE_MAX)
         finally:
             self._silence.cancel()
         assert isinstance(response, m.HeartbeatResponse)
         now = self._world.clock.monotonic()
-        self._heartbeat_timeout = min(
-            max(HEARTBEAT_TIMEOUT, 2 * (now - sent_at)), HEARTBEAT_TIMEOUT_MAX
-        )
         self._known.append((now, self.image.index))
-        self._answered_at = now
+        self._answered_at, self.was_starved = now, False
         if response.cluster_time is not None:
             self._listener.on_cluster_time(response.cluster_time)
         if response.wall_ms >= 0:
@@ -334,7 +327,7 @@ class BrokerSession:
             resign = m.ResignRequest(
                 self._registration.broker_id, self.broker_epoch, resigned, self._status.shortfalls()
             )
-            await self._channel.call("resign", resign, HEARTBEAT_TIMEOUT)
+            await self._channel.call("resign", resign, HEARTBEAT_LATE_AFTER)
         if response.ends_wanted:
             await self._report_log_ends(response.ends_wanted)
             return LOG_ENDS_INTERVAL
@@ -347,9 +340,12 @@ class BrokerSession:
     def _expect_response(self) -> None:
         """However long this heartbeat may take, its broker learns of the silence in time."""
         loop = asyncio.get_running_loop()
-        self._silence = loop.call_later(HEARTBEAT_TIMEOUT, self._on_no_response)
+        self._silence = loop.call_later(HEARTBEAT_LATE_AFTER, self._on_no_response)
 
     def _on_no_response(self) -> None:
+        load = self._load_meter.read()
+        self.was_starved |= load.waiting > max(load.running, BUSY_PERCENT)
+        self._channel.doubt()
         self._listener.on_silence()
         self._expect_response()
 
@@ -361,7 +357,7 @@ class BrokerSession:
         ends = self._status.log_ends(wanted)
         if ends:
             request = ReportLogEndsRequest(self._registration.broker_id, self.broker_epoch, ends)
-            await self._channel.call("report_log_ends", request, HEARTBEAT_TIMEOUT)
+            await self._channel.call("report_log_ends", request, HEARTBEAT_LATE_AFTER)
 
     def _until_next_beat(self) -> float:
         now = self._world.clock.monotonic()

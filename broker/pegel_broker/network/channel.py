@@ -62,6 +62,7 @@ class Channel(FrameProtocol):
     Attributes:
         pauses: the socket is read only while this set is empty.
         has_request: whether a request with a valid header has arrived.
+        is_follower: whether a follower has fetched here.
         read_at: when the last bytes arrived, in monotonic seconds.
         unsent_bytes: what the transport still had when it paused writing.
     """
@@ -76,6 +77,7 @@ class Channel(FrameProtocol):
         self.pauses: set[Pause] = set()
         self.throttle = Throttle(shared.now)
         self.has_request = False
+        self.is_follower = False
         self.read_at = 0.0
         self.unsent_bytes = 0
         self._held_bytes = 0  # see ``hold_request``

@@ -70,6 +70,8 @@ class ClientConnection(Channel):
         self._responses = ResponseQueue(self, on_empty=self._on_all_answered)
         self._requests = RequestReader(self, self.login, self._responses)
         self.last_used = self.opened_at = self.shared.now()
+        # A broker must not have to log in behind a crowd of clients.
+        self.is_low_priority = not self.transport.get_extra_info("claims_to_be_node")
         try:
             self.max_frame_bytes = self.login.begin(self.transport, self.peer, self.max_frame_bytes)
         except ValueError as error:
@@ -86,7 +88,7 @@ class ClientConnection(Channel):
         del self._requests, self._responses
         self.login.close()
         self.shared.broker.on_disconnected(self.peer)
-        if exc is not None and not self.is_low_priority:  # only followers have priority
+        if exc is not None and self.is_follower:
             self.shared.broker.replicas.on_follower_reset()
 
     def retire(self, within: float = RETIRED_MAX) -> None:
@@ -153,7 +155,11 @@ class ClientConnection(Channel):
         self._admit_if_known()
 
     def _admit_if_known(self) -> None:
-        """After authentication, the client may send requests up to the listener's limit."""
+        """After authentication, the client may send requests up to the listener's limit.
+
+        From then on, only brokers have priority.
+        """
         if self.login.session is not None and self.login.session.user is not None:
             self.max_frame_bytes = self._max_known_frame_bytes
+            self.is_low_priority = not (self.is_follower or self.login.session.is_broker)
             self._owner.on_known(self)

@@ -167,6 +167,7 @@ class RequestReader:
         slot = accounting.slot_for(header, message, channel.read_at, started)
         slot.throttled = channel.throttle.seconds_since(channel.read_at)
         if slot.stats is accounting.follower_fetch:
+            channel.is_follower = True
             channel.is_low_priority = False  # every producer waits for followers
         answer = self._call_handler(header, message, size)
         slot.returned = slot.ready = self._now()

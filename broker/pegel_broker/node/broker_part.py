@@ -51,6 +51,7 @@ from pegel_broker.replication.leader.fetch_session import FetchSessionCache
 from pegel_broker.replication.manager import ReplicaManager, ReplicationOptions
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.security.authorizer import new_authorizer
+from pegel_controller.control.heartbeat_gaps import SILENCE_MAX
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.metadata.log_id import log_id_of
 from pegel_controller.node.controller_addresses import Controllers
@@ -440,8 +441,13 @@ class BrokerPart:
 
         This broker cannot know who the new leaders are. Clients that only get errors would keep
         asking this broker, because they prefer existing connections.
+
+        A starved broker probably causes the silence itself. Clients that connect again would add to
+        its load, so it waits for as long as the controller may.
         """
         self.replicas.authority.on_controllers_silent()
+        if self.session.was_starved and self.session.unanswered_for() < SILENCE_MAX:
+            return
         number = self._config.number_at_start
         session_timeout = number("broker.session.timeout.ms") / 1000
         # The session started together with the lease, and the controller notices its end up to one

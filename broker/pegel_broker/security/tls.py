@@ -23,7 +23,7 @@ from pegel.runtime.certificates import (
     present,
     trust,
 )
-from pegel.runtime.encryption import EncryptedNetwork
+from pegel.runtime.encryption import NODE_PROTOCOL, EncryptedNetwork
 from pegel.runtime.handshakes import Cause, HandshakeError
 from pegel.runtime.network import Listener
 from pegel.runtime.parsing.addresses import write_address
@@ -201,6 +201,7 @@ def _make(given: _TlsMaterial) -> TlsContexts:
     """Raises PemError."""
     with _naming(TRUSTSTORE):
         connecting = connecting_context(given.trusted or None, check_names=given.check_names)
+    connecting.set_alpn_protocols([NODE_PROTOCOL])
     accepting = _accepting(given, given.client_auth)
     accepting_nodes = _accepting(given, given.node_auth)
     accepting_anybody = _accepting(given, given.page_auth)

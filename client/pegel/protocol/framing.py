@@ -17,8 +17,8 @@ from collections.abc import Hashable, Sequence
 from typing import cast
 
 from pegel.protocol.schema import Buffer
-from pegel.protocol.time_slice import TimeSlice, time_slice_of
 from pegel.runtime.output_buffer import unfilled
+from pegel.runtime.time_slice import TimeSlice, time_slice_of
 
 _SIZE = struct.Struct(">i")
 DEFAULT_MAX_FRAME_BYTES = 100 * 1024 * 1024
@@ -74,6 +74,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
         self._loop: asyncio.AbstractEventLoop  # set by ``on_connected``
         self.time_slice: TimeSlice
         self._drain_waiters: list[asyncio.Future[None]] = []
+        self._next_bytes: asyncio.Future[None] | None = None
         self._reading_paused = False
         # Complete frames are left in the chunk; nothing more is read until they have been
         # delivered.
@@ -147,6 +148,12 @@ class FrameProtocol(asyncio.BufferedProtocol):
 
     # -- receiving
 
+    def next_bytes(self) -> asyncio.Future[None]:
+        """Return a future that completes when the peer is next heard. Do not cancel it."""
+        if self._next_bytes is None:
+            self._next_bytes = asyncio.get_running_loop().create_future()
+        return self._next_bytes
+
     def pause_reading(self) -> None:
         """Deliver no more frames until ``resume_reading``, not even those already received."""
         if not self._reading_paused:
@@ -190,7 +197,7 @@ class FrameProtocol(asyncio.BufferedProtocol):
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._closed = True
-        self.transport = None
+        self.transport = self._next_bytes = None
         self._frame, self.partial_bytes = None, 0
         self.partial_since = None
         self._wake_drainers()
@@ -223,6 +230,9 @@ class FrameProtocol(asyncio.BufferedProtocol):
         return self._chunk[self._end :]
 
     def buffer_updated(self, nbytes: int) -> None:
+        if self._next_bytes is not None:
+            self._next_bytes.set_result(None)
+            self._next_bytes = None
         frame = self._frame
         if frame is None:
             self._end += nbytes

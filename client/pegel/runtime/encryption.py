@@ -16,6 +16,7 @@ from typing import Any, TypeVar, cast
 
 from pegel.runtime.handshakes import Cause, HandshakeError, explain
 from pegel.runtime.network import Listener, Network
+from pegel.runtime.time_slice import time_slice_of
 
 P = TypeVar("P", bound=asyncio.BaseProtocol)
 Buffer = bytes | bytearray | memoryview
@@ -30,6 +31,9 @@ _OWN_RECORD_BYTES = 8 * 1024
 # connection has its own. Also, such a portion stays in the processor's cache, and the peer can
 # start on the first one early.
 _PORTION_BYTES = 32 * 1024
+# Nodes offer this application protocol (RFC 7301), so that their handshakes need not wait behind
+# those of clients. The offer is not encrypted, and no server selects it. It proves nothing.
+NODE_PROTOCOL = "pegel-node"
 # Seconds that a client has to complete its side of the handshake.
 HANDSHAKE_TIMEOUT = 10.0
 # Concurrent handshakes per listener; beyond that, the oldest is dropped for a new one.
@@ -76,12 +80,17 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
         self._arrived = _NOTHING  # received, but not passed to OpenSSL yet
         self.peer = "?"
         self.has_spoken = False  # the peer has sent something
+        self._claims_to_be_node = False
+        self._is_hello_due = server_name is None  # this server has yet to answer the client's hello
+        self._is_queued = False  # that answer waits for its turn
+        self._was_queued = False  # at any time since ``excuse_delay``
         self._shaking = True
         self._closing = False
         self._paused = False  # the upper protocol has paused reading
         self._below_paused = False
         self._ended = False  # the peer has closed its side
         self._error: Exception | None = None
+        self._queue_key = id(type(protocol))  # Each kind of listener has its own queue.
         self.set_protocol(protocol)
 
     # -- the protocol of the lower transport
@@ -106,7 +115,9 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
                 return
         self._arrived = memoryview(b"".join((self._arrived, data)) if self._arrived else data)
         self._feed()
-        if self._shaking:
+        if self._is_hello_due:
+            self._on_hello(data)
+        elif self._shaking:
             self._shake()
         else:
             self._deliver()
@@ -134,10 +145,34 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
 
     # -- the handshake
 
+    def _on_hello(self, data: bytes) -> None:
+        """Answer a client's hello, or a part of it, within the loop's ``TimeSlice``.
+
+        The answer takes about a millisecond, so a crowd of clients would delay heartbeats.
+        """
+        self._claims_to_be_node |= NODE_PROTOCOL.encode() in data
+        time_slice = time_slice_of(asyncio.get_running_loop())
+        if self._incoming.pending > _PORTION_BYTES:  # no hello is that long, and memory is limited
+            self._shake()
+        elif self._is_queued:
+            return
+        elif self._claims_to_be_node or not time_slice.is_over(was_served=False):
+            self._shake()
+        else:
+            self._is_queued = self._was_queued = True
+            time_slice.defer(self._on_turn, was_served=False, queue_key=self._queue_key)
+
+    def _on_turn(self) -> None:
+        self._is_queued = False
+        if self._shaking and not self._closing:  # otherwise the client has given up
+            self._shake()
+
     def _shake(self) -> None:
         try:
             self._tls.do_handshake()
         except ssl.SSLWantReadError:
+            if self._outgoing.pending:
+                self._is_hello_due = False
             self._flush()
             if self._feed():
                 self._shake()
@@ -146,7 +181,7 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
             self._give_up(explain(error))
         else:
             self._flush()
-            self._shaking = False
+            self._shaking = self._is_hello_due = False
             self._on_settled(self, None)
             self._protocol.connection_made(self)
             self._deliver()
@@ -158,6 +193,11 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
         if self._below is not None:
             self._below.close()
         settled(self, error)
+
+    def excuse_delay(self) -> bool:
+        """Return whether this server has kept the client waiting since the previous call."""
+        was_queued, self._was_queued = self._was_queued, self._is_queued
+        return was_queued
 
     def expire(self) -> None:
         """End a handshake that took too long, or whose slot is needed for a new one."""
@@ -240,7 +280,9 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
         self._fills_buffers = isinstance(protocol, asyncio.BufferedProtocol)
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        """As the lower transport, plus ``ssl_object``."""
+        """As the lower transport, plus ``ssl_object`` and ``claims_to_be_node``."""
+        if name == "claims_to_be_node":
+            return self._claims_to_be_node
         if name == "ssl_object":
             return self._tls
         return default if self._below is None else self._below.get_extra_info(name, default)
@@ -392,20 +434,23 @@ class EncryptedNetwork:
             if not settled.done():
                 settled.set_result(error)
 
-        protocol = factory()
+        def on_reached() -> EncryptedTransport:
+            transport.set_protocol(factory())
+            return transport
+
         try:
-            transport = EncryptedTransport(self._to_connect(), protocol, on_settled, host)
+            transport = EncryptedTransport(self._to_connect(), asyncio.Protocol(), on_settled, host)
         except ValueError as error:
             raise OSError(errno.EINVAL, f"not a server name: {host!r:.80}: {error}") from None
         try:
-            await self.below.connect(lambda: transport, host, port)
+            await self.below.connect(on_reached, host, port)
             refused = await settled
         except BaseException:
             transport.abort()
             raise
         if refused is not None:
             raise refused
-        return transport, protocol
+        return transport, cast(P, transport.get_protocol())
 
 
 class OptionallyEncryptedNetwork(EncryptedNetwork):
@@ -476,9 +521,18 @@ class _Accepting:
         if len(self._under_way) >= MAX_HANDSHAKES:
             next(iter(self._under_way)).expire()
         transport = EncryptedTransport(self._new_context(), self._factory(), self._on_settled)
-        loop = asyncio.get_running_loop()
-        self._under_way[transport] = loop.call_later(HANDSHAKE_TIMEOUT, transport.expire)
+        self._set_timer(transport)
         return transport
+
+    def _set_timer(self, transport: EncryptedTransport) -> None:
+        loop = asyncio.get_running_loop()
+        self._under_way[transport] = loop.call_later(HANDSHAKE_TIMEOUT, self._on_timer, transport)
+
+    def _on_timer(self, transport: EncryptedTransport) -> None:
+        if transport.excuse_delay():
+            self._set_timer(transport)
+        else:
+            transport.expire()
 
     def _on_settled(self, transport: EncryptedTransport, error: HandshakeError | None) -> None:
         self._under_way.pop(transport).cancel()

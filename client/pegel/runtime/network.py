@@ -126,6 +126,8 @@ class Network(Protocol):
     ) -> tuple[asyncio.Transport, P]:
         """Open one connection. The caller sets the time-out (``asyncio.timeout``).
 
+        ``factory`` is called once the host has accepted the connection.
+
         Raises:
             ConnectionRefusedError: nothing listens at the addresses to which ``host`` resolves.
             OSError: any other failure.

@@ -70,8 +70,9 @@ BROKER_CONFIGS = table([
               "Rack of the broker. Replicas of a partition are placed in different racks."),
     ConfigKey("broker.session.timeout.ms", _T.INT, "2000",
               "Time without heartbeats after which a broker is fenced and others lead. It is "
-              "longer, up to 9 seconds, if heartbeats of the broker have been irregular, as on a "
-              "busy machine, or if none of its partitions has another replica.",
+              "longer, up to 9 seconds, on busy machines: if heartbeats of the broker have been "
+              "irregular, if all brokers are late, or if the controller is late itself. The same "
+              "holds for a broker if none of its partitions has another replica.",
               minimum=1),
     ConfigKey("cluster.id", _T.STRING, None,
               "Id of the cluster. A new cluster gets this id; a node does not join a cluster with "

@@ -54,6 +54,8 @@ class Session:
     fenced before it has applied this index, its request is ignored. The reason is that such a
     request predates the unfencing, and the broker has been granted a lease since.
 
+    ``heard_at`` is the time of the broker's latest heartbeat, or of this controller's takeover.
+
     ``replaceable_at`` is set if the session outlasts the broker's lease. From that time on, a new
     process with the same id may register without waiting for the ``deadline``.
 
@@ -76,9 +78,11 @@ class Session:
     slow_brokers: tuple[SlowBroker, ...] = ()
     load: ProcessorLoad = NO_LOAD
     replaceable_at: float = float("inf")
+    heard_at: float = float("inf")
     is_extended: bool = False  # whether the deadline was extended because fencing would not help
 
-    def on_heard(self) -> None:
+    def on_heard(self, now: float) -> None:
+        self.heard_at = now
         self.connection_lost = self.is_extended = False
         self.replaceable_at = float("inf")
 
@@ -97,6 +101,8 @@ class BrokerControl:
         # broker may have a new address, while DNS caches still have the old one.
         self.restarted: dict[int, float] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
+        self._heard_at = LONG_AGO  # the latest heartbeat of any broker
+        self._slow_at = float("-inf")  # the latest evidence of a slow machine
         # The brokers whose latest heartbeat reported some broker as slow. The set is usually empty,
         # in which case the controller can skip the search for slow brokers when it handles a
         # heartbeat.
@@ -113,6 +119,7 @@ class BrokerControl:
         """
         image = proposed.image
         self._gaps.clear()
+        self._heard_at = now
         self.restarted.clear()
         self.slowness = SlowBrokers()
         self.shutdowns.take_over(image)
@@ -124,6 +131,7 @@ class BrokerControl:
                 image.index if broker.shutting_down else NEVER,
                 image.index,
                 replaceable_at=now + self.options.takeover_grace + recent_silence,
+                heard_at=now,
             )
             for node_id, broker in sorted(image.brokers.items())
             if not broker.fenced
@@ -160,7 +168,7 @@ class BrokerControl:
             if old.incarnation == request.incarnation:
                 if session is not None:
                     session.deadline = now + self.options.session_timeout
-                    session.on_heard()
+                    session.on_heard(now)
                     return [], RegisterBrokerResponse(0, "", old.broker_epoch, cluster_id)
             elif session is not None and now < min(session.deadline, session.replaceable_at):
                 return [], RegisterBrokerResponse(
@@ -221,7 +229,9 @@ class BrokerControl:
         gaps = self._gaps.setdefault(broker_id, HeartbeatGaps(now))
         gaps.on_heartbeat(now)
         session.deadline = now + self._timeout_of(broker_id)
-        session.on_heard()
+        session.on_heard(now)
+        self._check_for_silence(now)
+        self._heard_at = now
         session.applied_index = max(session.applied_index, request.applied_index)
         session.disk_full = request.disk_full
         session.loading = request.loading
@@ -335,16 +345,16 @@ class BrokerControl:
     def expire(self, now: float, proposed: ProposedState) -> list[Record]:
         """Fence every broker whose session has expired.
 
-        If all of a broker's partitions have no other replica, fencing would only interrupt them.
-        Such a broker may therefore be silent for ``SILENCE_MAX``.
+        Where fencing would not help, the session is first extended to ``SILENCE_MAX``.
         """
+        self._check_for_silence(now)
         records: list[Record] = []
         for broker_id in sorted(self.sessions):
             session = self.sessions[broker_id]
             if (
                 now >= session.deadline
                 and not session.is_extended
-                and _is_sole_replica(proposed, broker_id)
+                and not self._would_fencing_help(proposed, broker_id)
             ):
                 session.is_extended, session.replaceable_at = True, now
                 session.deadline += max(0.0, SILENCE_MAX - self._timeout_of(broker_id))
@@ -355,6 +365,24 @@ class BrokerControl:
             if broker is not None and not broker.fenced:
                 records += self.fence(now, proposed, broker_id, Reason.HUNG)
         return records
+
+    def on_late(self, at: float) -> None:
+        """Note that this controller could not read or answer heartbeats in time until ``at``."""
+        self._slow_at = max(self._slow_at, at)
+
+    def _check_for_silence(self, now: float) -> None:
+        """If no broker has been heard for as long as a lease lasts, every broker is late."""
+        if now - self._heard_at > self.options.lease:
+            self._slow_at = now
+
+    def _would_fencing_help(self, proposed: ProposedState, broker_id: int) -> bool:
+        """Whether other brokers would do better with the partitions of this silent one.
+
+        If this controller or every broker has been late during the silence, the machines are
+        probably slow, and moving partitions would only add to their load.
+        """
+        is_slow = self._slow_at > self.sessions[broker_id].heard_at
+        return not is_slow and not _is_sole_replica(proposed, broker_id)
 
     def _timeout_of(self, broker_id: int) -> float:
         """Return the seconds for which a heartbeat extends this broker's session."""

@@ -225,7 +225,9 @@ class Leadership:
             # What else was due meanwhile must not take that time from the brokers.
             brokers = self._controller.brokers.next_deadline()
             due = deadline if brokers is None or now < brokers else brokers
-            if self._raft.lease_valid(now) and not self._puts_off(now, due):
+            has_lease = self._raft.lease_valid(now)
+            self._controller.brokers.on_late(self._raft.awake_since(now) if has_lease else now)
+            if has_lease and not self._puts_off(now, due):
                 try:
                     self._propose(self._controller.tick(now))
                     self._propagation.check()

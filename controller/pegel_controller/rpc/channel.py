@@ -6,11 +6,12 @@ import asyncio
 import logging
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from typing import TypeVar
 
 from pegel.errors import in_words
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime import World
+from pegel.runtime import Network, World
 from pegel.runtime.log_events import LogLimit
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import end_tasks, within
@@ -18,6 +19,7 @@ from pegel.runtime.version import current_version
 from pegel_controller.metadata.log_id import are_different
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change
+from pegel_controller.rpc.dialing import UNREACHED_PAUSE, dial
 from pegel_controller.rpc.framing import (
     Frame,
     RpcClosedError,
@@ -26,11 +28,11 @@ from pegel_controller.rpc.framing import (
     RpcRefusedError,
 )
 from pegel_controller.rpc.hello import (
-    CONNECT_TIMEOUT,
-    LONG_CONNECT_TIMEOUT,
     ROLE_BROKER,
     HelloRequest,
+    HelloResponse,
     RpcStrangerError,
+    discard_rpc,
     open_rpc,
     why_unreached,
 )
@@ -43,9 +45,6 @@ _log = logging.getLogger("pegel.broker")
 BACK_OFF_MIN = 0.010
 BACK_OFF_MAX = 0.200
 REQUEST_ID_BYTES = 16
-# Seconds. If no active controller was found for this long, they may be too busy for a quick
-# handshake: then a second search with a longer timeout runs beside the first.
-LONG_TIMEOUT_AFTER = 5.0
 
 W = TypeVar("W", bound=Wire)
 
@@ -65,9 +64,9 @@ class ControllerChannel:
     does not lead returns the leader's address, and after a while without success the initially
     configured controllers are tried as well, even those that have left.
 
-    ``on_connected`` is called for each new connection to an active controller, ``on_refused_hello``
-    when a controller rejects this node as such. ``on_broken`` is called when the other end closes
-    or resets the connection.
+    ``on_connected`` is called whenever a search ends, ``on_refused_hello`` when a controller
+    rejects this node as such. ``on_broken`` is called when the other end closes or resets the
+    connection.
 
     A name may lead to the wrong node while a DNS cache is out of date. So a controller counts under
     the id that it reports itself. And a rejection because this node belongs to another cluster is
@@ -122,13 +121,18 @@ class ControllerChannel:
         self._other_cluster: set[int] = set()  # those at whose address another cluster answered
         self._searching_since = world.clock.monotonic()
         self._task: asyncio.Task[None] | None = None
-        self._patient_round: asyncio.Task[None] | None = None
+        # The controllers that are being called, by id and address.
+        self._dialing: dict[tuple[int, tuple[str, int]], asyncio.Task[None]] = {}
+        self._doubted: RpcConnection | None = None  # the previous connection; see ``doubt``
 
     def start(self) -> None:
         self._task = asyncio.create_task(self._keep(), name="controller-channel")
 
     async def close(self) -> None:
-        await end_tasks([task for task in (self._task, self._patient_round) if task is not None])
+        doubted, self._doubted = self._doubted, None
+        if doubted is not None:
+            doubted.drop("closing")
+        await end_tasks([task for task in (self._task, *self._dialing.values()) if task])
         if self._connection is not None:
             self._connection.drop("closing")
             self._disconnected()
@@ -164,11 +168,28 @@ class ControllerChannel:
         """Return once there is a connection to an active controller."""
         await self._connected.wait()
 
-    def drop(self, hint: int = -1) -> None:
-        """This controller is of no use (any more): look for another, ``hint`` first.
+    def doubt(self) -> None:
+        """Search for the active controller again, because a response is late.
 
-        The old connection still receives outstanding responses, as the controller may only be slow:
-        otherwise requests that must not be sent twice would fail needlessly.
+        The controller may only be slow, so its connection stays open, and requests that were sent
+        there go on waiting. If anything arrives there before the search succeeds, the connection is
+        used again.
+        """
+        connection = self._connection
+        if connection is not None:
+            self._doubted = connection
+            self._disconnected()
+            connection.next_bytes().add_done_callback(partial(self._on_heard, connection))
+
+    def _on_heard(self, connection: RpcConnection, _heard: asyncio.Future[None]) -> None:
+        if connection is self._doubted:
+            self._doubted = None
+            self._use(connection)
+
+    def drop(self, hint: int = -1) -> None:
+        """This controller is not active any more: look for another, ``hint`` first.
+
+        The old connection still receives the responses to requests that must not be sent twice.
         """
         connection = self._connection
         if connection is not None:
@@ -266,7 +287,10 @@ class ControllerChannel:
                 position += 1
                 tried += 1
             if self._connection is None:
-                await self._connect_if_active(target, address, CONNECT_TIMEOUT)
+                # A controller that hangs must not delay the search: its successor would fence this
+                # broker. So the next one is called too.
+                call = self._call_controller(target, address)
+                await asyncio.wait([call], timeout=UNREACHED_PAUSE)
             if self._connection is not None:
                 tried = 0
                 await self._lost.wait()
@@ -279,31 +303,20 @@ class ControllerChannel:
                     back_off = min(2 * back_off, BACK_OFF_MAX)
             elif tried >= len(order):
                 tried = 0
-                self._begin_patient_round(known)
                 await asyncio.sleep(back_off)
                 back_off = min(2 * back_off, BACK_OFF_MAX)
 
-    def _begin_patient_round(self, known: Mapping[int, tuple[str, int]]) -> None:
-        """After a long search, try all controllers with a longer timeout too.
+    def _call_controller(self, target: int, address: tuple[str, int]) -> asyncio.Task[None]:
+        """Return the task that calls this controller; start one unless it is running."""
+        self._dialing = {key: task for key, task in self._dialing.items() if not task.done()}
+        if (target, address) not in self._dialing:
+            work = self._connect_if_active(target, address)
+            self._dialing[target, address] = asyncio.create_task(work, name="controller-search")
+        return self._dialing[target, address]
 
-        The quick search goes on meanwhile. If it waited that long for a controller that hangs, a
-        new active controller would fence this broker before it has been found.
-        """
-
-        async def try_all() -> None:
-            for target, address in sorted(known.items()):
-                if self._connection is None:
-                    await self._connect_if_active(target, address, LONG_CONNECT_TIMEOUT)
-
-        searching = self._world.clock.monotonic() - self._searching_since
-        is_running = self._patient_round is not None and not self._patient_round.done()
-        if searching > LONG_TIMEOUT_AFTER and not is_running:
-            self._patient_round = asyncio.create_task(try_all(), name="controller-search")
-
-    async def _connect_if_active(
-        self, target: int, address: tuple[str, int], timeout: float
-    ) -> bool:
-        """Whether the controller at ``address``, which should be ``target``, is now connected."""
+    async def _attempt(
+        self, target: int, address: tuple[str, int], network: Network
+    ) -> tuple[RpcConnection, HelloResponse]:
         hello = HelloRequest(
             self._node_id,
             ROLE_BROKER,
@@ -312,23 +325,29 @@ class ControllerChannel:
             log_id=self.log_id(),
             called_id=target,
         )
+        return await open_rpc(network, self, address, hello, self._secrets)
+
+    async def _connect_if_active(self, target: int, address: tuple[str, int]) -> None:
+        """Use the controller at ``address``, which should be ``target``, if it is active."""
+        doubted = self._doubted
         try:
-            connection, response = await open_rpc(
-                self._world.network, self, address, hello, timeout, self._secrets
+            opened = await dial(
+                self._world.network,
+                partial(self._attempt, target, address),
+                discard_rpc,
+                unless=doubted.next_bytes() if doubted and doubted.peer_id == target else None,
+                on_late=partial(self._on_unreached, target),
             )
         except RpcRefusedError as error:
             self._unreached[target] = why_unreached(error)
             self._on_rejected(target, error)
-            return False
+            return
         except (OSError, RpcError) as error:
-            self._unreached[target] = why_unreached(error)
-            self._silent.add(target)
-            self._other_cluster.discard(target)
-            self._forget_foreign(target)
-            if isinstance(error, RpcStrangerError) and self._log_limit.due(target) is not None:
-                _log.warning("no connection to controller %d: %s", target, error)
-            _log.debug("controller %d: %s", target, in_words(error))
-            return False
+            self._on_unreached(target, error)
+            return
+        if opened is None:
+            return
+        connection, response = opened
         self._unreached.pop(target, None)
         self._silent.add(target)  # unless it is the one that has answered
         self._silent.discard(response.node_id)
@@ -336,30 +355,47 @@ class ControllerChannel:
         if are_different(self.log_id(), response.log_id):
             connection.drop("it has another metadata log")
             self.foreign = target, response.log_id
-            return False
+            return
         self._forget_foreign(target)
-        if self._connection is not None:
-            connection.drop("the other search has found the active controller")
-            return False
         if not response.active or connection.closed:
             connection.drop("not the active controller")
             if response.leader_id != target:
                 self._hint = response.leader_id
                 address = (response.leader_host, response.leader_port)
                 self._hinted_addresses = {response.leader_id: address} if address[1] >= 0 else {}
-            return False
+            return
         if not self._may_follow(response.recovery, response.recovery_time):
             connection.drop("it has another history")
-            return False
-        self._connection, self.controller_id, self.foreign = connection, response.node_id, None
+            return
+        doubted, self._doubted = self._doubted, None
+        if doubted is not None:
+            doubted.retire("another connection was quicker")
         self._served, self._remembers = False, response.remembers
         self.cluster_id = response.cluster_id
+        _log.info("connected to the active controller %d", response.node_id)
+        self._use(connection)
+
+    def _use(self, connection: RpcConnection) -> None:
+        """End the search."""
+        self._connection, self.controller_id, self.foreign = connection, connection.peer_id, None
+        self._silent.discard(connection.peer_id)
+        self._unreached.pop(connection.peer_id, None)
+        for task in self._dialing.values():
+            if task is not asyncio.current_task():
+                task.cancel()
         self._lost.clear()
         self._connected.set()
-        _log.info("connected to the active controller %d", response.node_id)
         if self._on_connected is not None:
             self._on_connected()
-        return True
+
+    def _on_unreached(self, target: int, error: OSError | RpcError) -> None:
+        self._unreached[target] = why_unreached(error)
+        self._silent.add(target)
+        self._other_cluster.discard(target)
+        self._forget_foreign(target)
+        if isinstance(error, RpcStrangerError) and self._log_limit.due(target) is not None:
+            _log.warning("no connection to controller %d: %s", target, error)
+        _log.debug("controller %d: %s", target, in_words(error))
 
     def _on_rejected(self, target: int, error: RpcRefusedError) -> None:
         self._silent.discard(target)
@@ -395,4 +431,7 @@ class ControllerChannel:
         if connection is self._connection:
             _log.info("lost the connection to controller %d: %s", self.controller_id, reason)
             self._disconnected()
+            self._on_broken()
+        elif connection is self._doubted:
+            self._doubted = None
             self._on_broken()

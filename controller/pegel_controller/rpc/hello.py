@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from dataclasses import replace
 
 from pegel.errors import in_words
@@ -10,8 +9,8 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.immutable import immutable
 from pegel.runtime import Network
 from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.plurals import span
 from pegel_controller.metadata.wire import Wire
+from pegel_controller.rpc.dialing import NoAnswerError
 from pegel_controller.rpc.framing import (
     RpcClosedError,
     RpcConnection,
@@ -26,11 +25,6 @@ HELLO = "hello"
 PING = "ping"
 ROLE_BROKER = "broker"
 ROLE_CONTROLLER = "controller"
-# Less than the second after which TCP sends a lost first packet again: when a cut link is repaired,
-# a new attempt succeeds sooner than the one in progress.
-CONNECT_TIMEOUT = 0.5
-# For some of the later attempts: a node may be too busy for a quick handshake.
-LONG_CONNECT_TIMEOUT = 3 * CONNECT_TIMEOUT
 # Which end a proof is from. The responding end uses its role, but callers have the same roles.
 CALLER = "caller"
 # The error code for a hello that is meant for another controller.
@@ -46,17 +40,17 @@ class RpcNoHandshakeError(RpcError):
 
 
 def why_unreached(error: OSError | RpcError) -> str:
-    """What a failure of ``open_rpc`` says about the address, with the likely mistake."""
+    """What a failure to connect says about the address, with the likely mistake."""
     if isinstance(error, ConnectionRefusedError):
         return "nothing listens there"
-    if isinstance(error, RpcNoHandshakeError | RpcClosedError):
+    if isinstance(error, NoAnswerError) and not error.is_reached:
+        return "no response; is the host down, or behind a firewall?"
+    if isinstance(error, NoAnswerError | RpcNoHandshakeError | RpcClosedError):
         return (
             "it accepts connections, but no controller answers; is that a port for clients or "
             "HTTP, does only one side use TLS, or does the node hang?"
         )
-    if isinstance(error, OSError | RpcStrangerError | RpcRefusedError):
-        return in_words(error)
-    return "no response; is the host down, or behind a firewall?"
+    return in_words(error)
 
 
 @immutable
@@ -176,33 +170,31 @@ async def open_rpc(
     owner: RpcOwner,
     address: tuple[str, int],
     hello: HelloRequest,
-    timeout: float,
     secrets: NodeSecrets | None = None,
 ) -> tuple[RpcConnection, HelloResponse]:
-    """Connect and say hello within ``timeout`` seconds; with ``secrets`` both ends prove one.
+    """Connect and say hello; with ``secrets`` both ends prove one. The caller sets the time-out.
 
     Raises:
         ConnectionRefusedError: nothing listens there.
         RpcStrangerError: another node has answered, or one that lacks the secret.
-        OSError, RpcError: any other failure, including a rejection or a time-out.
+        OSError, RpcError: any other failure, including a rejection.
     """
     connection = RpcConnection(owner)
-    failure = RpcError
     try:
-        async with asyncio.timeout(timeout):
-            await network.connect(lambda: connection, *address)
-            failure = RpcNoHandshakeError
-            response = await _greet(connection, address, hello, secrets)
-    except TimeoutError:
-        connection.drop("the handshake took too long")
-        raise failure(
-            f"{write_address(*address)} did not finish the handshake within {span(timeout)}"
-        ) from None
+        await network.connect(lambda: connection, *address)
+        response = await _greet(connection, address, hello, secrets)
     except ValueError as error:
         connection.drop("an invalid handshake")
-        raise failure(f"{write_address(*address)} sent an invalid handshake: {error}") from None
+        raise RpcNoHandshakeError(
+            f"{write_address(*address)} sent an invalid handshake: {error}"
+        ) from None
     except BaseException:
         connection.drop("the handshake failed")
         raise
     connection.peer_id, connection.peer_role = response.node_id, ROLE_CONTROLLER
     return connection, response
+
+
+def discard_rpc(opened: tuple[RpcConnection, HelloResponse]) -> None:
+    """Close the result of an ``open_rpc`` that has lost its race."""
+    opened[0].drop("another connection was quicker")

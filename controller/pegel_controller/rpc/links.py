@@ -1,9 +1,7 @@
 """Connections between controllers: one outgoing connection to each peer, for Raft messages.
 
-Raft messages have no responses at this level, so connections in use are pinged. After a network
-partition heals, TCP resends lost data only after a pause that may be as long as the partition was.
-So while a peer does not respond, another connection is tried, and replaces the old one once the
-peer responds there. A peer that is merely slow keeps its connection.
+Raft messages have no responses at this level, so connections in use are pinged. While a peer does
+not respond, another connection is tried, by the rule of ``dial``.
 """
 
 from __future__ import annotations
@@ -11,23 +9,23 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Mapping, Sequence
-from itertools import cycle
+from functools import partial
 
 from pegel.errors import in_words
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime import World
+from pegel.runtime import Network, World
 from pegel.runtime.log_events import LogLimit
 from pegel.runtime.timeouts import end_tasks, retrieve
 from pegel.runtime.version import current_version
+from pegel_controller.rpc.dialing import dial
 from pegel_controller.rpc.framing import Frame, RpcConnection, RpcError, RpcRefusedError
 from pegel_controller.rpc.hello import (
-    CONNECT_TIMEOUT,
-    LONG_CONNECT_TIMEOUT,
     PING,
     ROLE_CONTROLLER,
     HelloRequest,
     HelloResponse,
     RpcStrangerError,
+    discard_rpc,
     open_rpc,
     why_unreached,
 )
@@ -54,29 +52,29 @@ def log_id_in(more: Sequence[object]) -> str:
 class _Link:
     """A connection, and whether the peer responds on it."""
 
-    __slots__ = ("_answer", "_asked_at", "connection", "is_suspected", "recovery")
+    __slots__ = ("_asked_at", "answer", "connection", "is_suspected", "recovery")
 
     def __init__(self, connection: RpcConnection, recovery: str = "") -> None:
         self.connection = connection
         self.recovery = recovery  # what this node reported in the handshake
         self.is_suspected = False  # it was silent at the last check
         self._asked_at = float("-inf")
-        self._answer: asyncio.Future[list[object]] | None = None
+        self.answer: asyncio.Future[list[object]] | None = None
 
     def ping(self, now: float, unreachable: Sequence[int]) -> None:
         """Ping the peer, unless the last ping is still outstanding."""
         if self._is_answered:
             self._asked_at = now
             # ``once``: a retired connection is kept open until this is answered.
-            self._answer = self.connection.call(PING, [list(unreachable)], once=True)
-            self._answer.add_done_callback(retrieve)  # any response will do
+            self.answer = self.connection.call(PING, [list(unreachable)], once=True)
+            self.answer.add_done_callback(retrieve)  # any response will do
 
     def is_silent(self, now: float) -> bool:
         return not self._is_answered and now - self._asked_at > SILENCE_MAX
 
     @property
     def _is_answered(self) -> bool:
-        return self._answer is None or self._answer.done()
+        return self.answer is None or self.answer.done()
 
 
 class RaftLinks:
@@ -245,7 +243,6 @@ class RaftLinks:
     async def _keep(self, peer: int) -> None:
         """Reconnect for as long as this node runs."""
         back_off, lost = BACK_OFF_MIN, self._lost[peer]
-        timeouts = cycle((CONNECT_TIMEOUT, LONG_CONNECT_TIMEOUT))
         while True:
             lost.clear()
             link = self._links.get(peer)
@@ -258,42 +255,24 @@ class RaftLinks:
                 await lost.wait()
                 back_off = BACK_OFF_MIN
                 continue
-            hello = HelloRequest(
-                self._node_id,
-                ROLE_CONTROLLER,
-                self._cluster_id(),
-                version=current_version(),
-                features=self._features,
-                log_id=self._log_id(),
-                called_id=peer,
-                controllers=tuple((i, *address) for i, address in self._controllers.items()),
-                recovery=self._recovery(),
-                recovery_time=self._recovery_time(),
-                is_voter=self._is_voter(),
-            )
+            recovery = self._recovery()
             try:
-                connection, response = await open_rpc(
+                opened = await dial(
                     self._world.network,
-                    self,
-                    self._peers[peer],
-                    hello,
-                    next(timeouts),
-                    self._secrets,
+                    partial(self._attempt, peer),
+                    discard_rpc,
+                    unless=link.answer if link is not None and link.recovery == recovery else None,
+                    on_late=partial(self._on_unreached, peer),
                 )
             except ConnectionRefusedError as error:
-                self._unreached[peer] = why_unreached(error)
-                self._rejecting.discard(peer)
+                self._on_unreached(peer, error)
                 if link is not None and self._links.get(peer) is link:
                     del self._links[peer]
                     link.connection.drop("its process has ended")
                 if self._incoming(peer) is None:
                     self._on_refused(peer)
             except (OSError, RpcError) as error:
-                self._unreached[peer] = why_unreached(error)
-                if isinstance(error, RpcRefusedError) and error.code == ErrorCode.INVALID_REQUEST:
-                    self._rejecting.add(peer)
-                else:
-                    self._rejecting.discard(peer)
+                self._on_unreached(peer, error)
                 stranger = isinstance(error, RpcStrangerError)
                 if stranger and self._log_limit.due(peer) is not None:
                     _log.warning("no connection to controller %d: %s", peer, error)
@@ -301,9 +280,11 @@ class RaftLinks:
             else:
                 self._unreached.pop(peer, None)
                 self._rejecting.discard(peer)
-                self._on_recovery(response)
-                if not connection.closed:
-                    self._use_connection(peer, connection, hello.recovery)
+                if opened is not None:
+                    connection, response = opened
+                    self._on_recovery(response)
+                    if not connection.closed:
+                        self._use_connection(peer, connection, recovery)
                 back_off = BACK_OFF_MIN
                 continue
             try:
@@ -311,6 +292,29 @@ class RaftLinks:
                     await lost.wait()
             except TimeoutError:
                 back_off = min(2 * back_off, BACK_OFF_MAX)
+
+    async def _attempt(self, peer: int, network: Network) -> tuple[RpcConnection, HelloResponse]:
+        hello = HelloRequest(
+            self._node_id,
+            ROLE_CONTROLLER,
+            self._cluster_id(),
+            version=current_version(),
+            features=self._features,
+            log_id=self._log_id(),
+            called_id=peer,
+            controllers=tuple((i, *address) for i, address in self._controllers.items()),
+            recovery=self._recovery(),
+            recovery_time=self._recovery_time(),
+            is_voter=self._is_voter(),
+        )
+        return await open_rpc(network, self, self._peers[peer], hello, self._secrets)
+
+    def _on_unreached(self, peer: int, error: OSError | RpcError) -> None:
+        self._unreached[peer] = why_unreached(error)
+        if isinstance(error, RpcRefusedError) and error.code == ErrorCode.INVALID_REQUEST:
+            self._rejecting.add(peer)
+        else:
+            self._rejecting.discard(peer)
 
     def _use_connection(self, peer: int, connection: RpcConnection, recovery: str = "") -> None:
         """Switch to a new connection."""

@@ -59,6 +59,7 @@ from dev.simulation.cluster.progress import (
     write_one,
 )
 from dev.simulation.cluster.site_faults import LostMajority
+from dev.simulation.cluster.starvation import has_starvation, run_starvation
 from dev.simulation.cluster.thresholds import small_thresholds
 from dev.simulation.cluster.transactions import Copying, copies
 from dev.simulation.cluster.trials import (
@@ -82,9 +83,9 @@ from dev.simulation.cluster.workload import (
 )
 from pegel.testing.delivery import Place, judge
 from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
-from pegel_broker.replication.follower.leader_connection import CONNECT_TIMEOUT
 from pegel_broker.replication.leader import follower_fetch
 from pegel_controller.control.crash_loops import STABLE_AFTER
+from pegel_controller.rpc.dialing import REACHED_PAUSE
 
 HEALTHY_WITHIN = 30.0
 READ_WITHIN = 30.0
@@ -252,7 +253,7 @@ class _Run:
                 return  # the check for a healthy cluster will report the problem
             self.advance(cluster.now + 0.05)
         slow_until = max(machine.disk.slow_until for machine in cluster.nodes.values())
-        connected_at = min(cluster.silent_names_until, healed_at) + CONNECT_TIMEOUT
+        connected_at = min(cluster.silent_names_until, healed_at) + REACHED_PAUSE
         repaired_at = max(cluster.now, cluster.half_open_at + SILENCE, slow_until, connected_at)
         loop, client, _ = cluster.client("writer")
         writes = [loop.start(write_one(cluster, client, number)) for number in range(PARTITIONS)]
@@ -405,6 +406,8 @@ def simulate(
             report.violations += [f"with bit rot: {line}" for line in rotten.violations]
             report.trace += rotten.trace
             report.damaged = rotten.damaged
+        if has_starvation(seed):
+            report.violations += run_starvation(seed)
         if has_applications(seed):
             report.violations += run_applications(seed)
         if (disaster := disaster_of(seed)) is not None:

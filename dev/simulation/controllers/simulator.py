@@ -232,9 +232,10 @@ class Simulation(Stage):
                 n = r.choice(sorted(CONTROLLERS))
                 greeting = HelloRequest(100 + number, ROLE_BROKER)
                 try:
-                    connection, hello = await open_rpc(
-                        world.network, _Owner(), CONTROLLERS[n], greeting, 0.5
-                    )
+                    async with asyncio.timeout(0.5):
+                        connection, hello = await open_rpc(
+                            world.network, _Owner(), CONTROLLERS[n], greeting
+                        )
                 except (RpcError, OSError):
                     continue
                 if not hello.active:

@@ -76,15 +76,8 @@ async def test_connections_to_a_broker_that_was_away_are_replaced(returns: int) 
         before = replace(after, brokers={**known, returns: replace(known[returns], fenced=True)})
         peers = InterBrokerClient(broker.world, 2, lambda: after, broker.peers._here)
         await peers.ask(1, QUESTION, 10.0)
-        with pytest.MonkeyPatch.context() as patch:
-            closed: list[str] = []
-            withdraw = Connection.withdraw
-            patch.setattr(
-                Connection, "withdraw", lambda self: (closed.append(self.host), withdraw(self))
-            )
-            peers.on_metadata(MetadataDelta.between(after, before))
-            assert not closed
-            peers.on_metadata(MetadataDelta.between(before, after))
-            assert len(closed) == (returns in {1, 2}), "also if this broker itself was away"
+        connection = await peers._link(1, QUESTION.api_key).get()
+        peers.on_metadata(MetadataDelta.between(before, after))
+        assert connection.closed == (returns in {1, 2}), "also if this broker itself was away"
         await peers.ask(1, QUESTION, 10.0)
         await peers.close()

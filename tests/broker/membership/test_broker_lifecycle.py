@@ -96,7 +96,7 @@ async def test_a_lost_registration_is_renewed() -> None:
         assert not any(lease > s.clock.now + 1 for lease in s.leases)
 
 
-async def test_a_broker_leaves_a_controller_that_hangs() -> None:
+async def test_a_heartbeat_without_a_response_grants_no_lease_and_is_followed_by_another() -> None:
     async with running_session() as s:
         s.controller.heartbeats = [
             ControllerUnavailableError("no answer"),
@@ -104,33 +104,14 @@ async def test_a_broker_leaves_a_controller_that_hangs() -> None:
         ]
         s.session.start()
         await until(s.session.unfenced.is_set)
-        assert s.controller.drops == 1
         assert s.leases == []
-
-
-async def test_a_broker_waits_longer_after_each_heartbeat_without_a_response() -> None:
-    """On a busy machine, a new connection is no faster than the old one."""
-    async with running_session() as s:
-        lost = ControllerUnavailableError("no answer")
-        s.controller.heartbeats = [*[lost] * 5, m.HeartbeatResponse(), lost, m.HeartbeatResponse()]
-        s.session.start()
-        await until(lambda: len(s.controller.timeouts) >= 8)
-        assert s.controller.timeouts[:8] == [0.6, 1.2, 2.4, 4.8, 4.8, 4.8, 0.6, 1.2]
-
-
-async def test_a_broker_waits_longer_for_a_controller_that_is_slow() -> None:
-    async with running_session() as s:
-        s.controller.takes = 0.5
-        s.session.start()
-        await until(lambda: len(s.controller.timeouts) >= 3)
-        assert s.controller.timeouts[:3] == [0.6, 1.0, 1.0]
 
 
 async def test_a_broker_learns_of_the_silence_while_a_heartbeat_waits(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """It must send producers away in time, however long it waits for a busy controller."""
-    monkeypatch.setattr(broker_lifecycle, "HEARTBEAT_TIMEOUT", 0.01)
+    monkeypatch.setattr(broker_lifecycle, "HEARTBEAT_LATE_AFTER", 0.01)
 
     async with running_session() as s:
         s.controller.heartbeats = [m.HeartbeatResponse(fenced=False)]
@@ -139,6 +120,7 @@ async def test_a_broker_learns_of_the_silence_while_a_heartbeat_waits(
         s.session.start()
         await until(lambda: len(silences) >= 3)
         assert set(silences) == {1}
+        assert s.controller.doubts == len(silences)
         answer.set()
         await until(s.session.unfenced.is_set)
         known = len(silences)
@@ -395,7 +377,7 @@ async def test_a_broker_leaves_a_controller_that_hangs_during_registration() -> 
         s.controller.hangs = True
         s.session.start()
         await s.beats(1)
-        assert s.controller.drops == 1
+        assert s.controller.doubts == 1
         assert len(s.controller.named("register_broker")) == 2
 
 

@@ -11,7 +11,7 @@ import pytest
 from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.replication.follower import leader_connection
+from pegel_broker.replication import peer_link
 from pegel_broker.replication.leader import consumer_fetch as fetching_module
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.leader.list_offsets import LATEST
@@ -27,7 +27,7 @@ def _held_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
     """Held records are sent only for a reason, however slow the machine is."""
     monkeypatch.setattr(fetch_batching, "BATCHING_SECONDS", FOR_EVER)
     monkeypatch.setattr(follower_fetch, "NEWS_WAIT_SECONDS", FOR_EVER)
-    monkeypatch.setattr(leader_connection, "ANSWER_TIMEOUT_MIN", FOR_EVER)
+    monkeypatch.setattr(peer_link, "LATE_AFTER", FOR_EVER)
 
 
 def pair() -> Replicas:

@@ -1,4 +1,4 @@
-"""A follower abandons a fetch only when its leader has been silent for the whole timeout."""
+"""A follower doubts its connection when a response is late, and goes on waiting."""
 
 import asyncio
 from types import SimpleNamespace
@@ -10,35 +10,32 @@ from pegel_broker.replication.follower.leader_connection import LeaderConnection
 RESPONSE = FetchResponse()
 
 
-def connected():
-    leader = LeaderConnection(1, SimpleNamespace(clock=RealClock()), None, None)
-    leader._connection = SimpleNamespace(partial_bytes=0)
-    return leader
+class Follower:
+    def __init__(self):
+        world = SimpleNamespace(clock=RealClock(), random=None)
+        self.leader = LeaderConnection(1, world, SimpleNamespace(node_id=2))
+        self.leader._connection = SimpleNamespace()
+
+    async def times_late(self, answered_after, held_for):
+        loop, late = asyncio.get_running_loop(), []
+        answer = loop.create_future()
+        loop.call_later(answered_after, answer.set_result, RESPONSE)
+        assert await self.leader.wait_for(answer, held_for, lambda: late.append(True)) is RESPONSE
+        return len(late)
 
 
-def answer_after(seconds):
-    loop = asyncio.get_running_loop()
-    answer = loop.create_future()
-    loop.call_later(seconds, lambda: answer.done() or answer.set_result(RESPONSE))
-    return answer
-
-
-async def test_the_deadline_of_an_answered_fetch_does_not_end_a_later_one():
-    leader = connected()
+async def test_the_deadline_of_an_answered_fetch_does_not_make_a_later_one_late():
+    follower = Follower()
     for _ in range(6):
-        assert await leader.wait_for(answer_after(0.9), 1) is RESPONSE
-    assert await leader.wait_for(answer_after(30), 1) is None
+        assert await follower.times_late(0.9, held_for=1) == 0
+    assert await follower.times_late(4, held_for=1) == 1
 
 
 async def test_a_short_wait_after_a_long_one_has_its_own_deadline():
-    leader = connected()
-    assert await leader.wait_for(answer_after(0), 100) is RESPONSE
-    assert await leader.wait_for(answer_after(30), 0) is None
+    follower = Follower()
+    assert await follower.times_late(0, held_for=100) == 0
+    assert await follower.times_late(3, held_for=0) == 1
 
 
-async def test_a_response_may_take_long_while_its_bytes_keep_arriving():
-    leader, loop = connected(), asyncio.get_running_loop()
-    for second in range(1, 6):
-        loop.call_later(second, setattr, leader._connection, "partial_bytes", second)
-    assert await leader.wait_for(answer_after(5.5), 0) is RESPONSE
-    assert await leader.wait_for(answer_after(60), 0) is None
+async def test_the_connection_is_doubted_again_and_again_until_the_response_is_complete():
+    assert await Follower().times_late(31, held_for=0) == 15

@@ -9,7 +9,8 @@ import pytest
 
 from dev.support.replicas import TOPIC_ID, Replicas, turns
 from dev.support.waiting import until
-from pegel_broker.replication.follower import copying, fetcher_session, leader_connection
+from pegel_broker.replication import peer_link
+from pegel_broker.replication.follower import copying, fetcher_session
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.leader.reading import FollowerReader
 from pegel_controller.metadata import records as r
@@ -60,7 +61,7 @@ async def test_a_follower_outside_the_isr_of_many_partitions_still_waits(
     monkeypatch.setattr(follower_fetch, "READ_AT_ONCE", 4)
     # Each fetch that times out reads all partitions: none does, however slow the machine is.
     monkeypatch.setattr(follower_fetch, "NEWS_WAIT_SECONDS", 600.0)
-    monkeypatch.setattr(leader_connection, "ANSWER_TIMEOUT_MIN", 600.0)
+    monkeypatch.setattr(peer_link, "LATE_AFTER", 600.0)
 
     async with Replicas(2, fetch_wait_max_ms=600_000) as replicas:
         replicas.create(1, 2, partitions=MANY)

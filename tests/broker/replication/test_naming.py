@@ -75,16 +75,15 @@ def replica(number: int) -> LocalReplica:
 def following(leader: Leader) -> ReplicaFetcher:
     fetcher = ReplicaFetcher(
         1,
-        cast(World, SimpleNamespace(clock=RealClock(), network=None)),
+        cast(World, SimpleNamespace(clock=RealClock(), network=None, random=None)),
         ReplicationOptions(fetch_max_bytes=1, fetch_wait_max_ms=500, fetch_response_max_bytes=1),
         MetadataCache(2, lambda: 1, {}),
         PendingReplicas(),
         ReplicationStats(),
     )
 
-    async def connect() -> bool:
+    async def connect() -> None:
         fetcher._leader._connection = cast(Connection, leader)
-        return True
 
     fetcher._leader.open = connect  # type: ignore[method-assign]
     return fetcher

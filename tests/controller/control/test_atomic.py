@@ -32,10 +32,10 @@ def cluster() -> Harness:
 
 
 def expire(h: Harness) -> None:
-    h.now += 1.5
-    for broker in (1, 2, 4):
-        h.heartbeat(broker)
-    h.now += 1.5
+    for _ in range(3):
+        h.now += 1.0
+        for broker in (1, 2, 4):
+            h.heartbeat(broker)
     h.commit(h.controller.tick(h.now))
 
 

@@ -143,10 +143,7 @@ def test_alter_partition_rejects_outdated_epochs() -> None:
 def test_a_hung_broker_is_fenced_when_its_session_expires() -> None:
     h = three()
     leader = h.partition().leader
-    h.now = 1.5
-    for broker in (1, 2, 3):
-        if broker != leader:
-            h.heartbeat(broker)
+    h.let_pass(1.5, *{1, 2, 3} - {leader})
     h.now = 2.1
     h.commit(h.controller.tick(h.now))
     assert h.image.brokers[leader].fenced
@@ -157,18 +154,14 @@ def test_an_unresponsive_leader_is_not_replaced_before_its_lease_expires() -> No
     h = three()
     leader = h.partition().leader
     h.now = 1.0
-    h.now += h.heartbeat(leader).lease_ms / 1000
-    h.commit(h.controller.tick(h.now))
+    h.let_pass(h.heartbeat(leader).lease_ms / 1000, *{1, 2, 3} - {leader})
     assert h.partition().leader == leader
 
 
 def test_a_broker_gets_no_lease_before_it_has_applied_its_fencing() -> None:
     h = three()
     leader = h.partition().leader
-    for broker in (1, 2, 3):
-        if broker != leader:
-            h.now = 1.9
-            h.heartbeat(broker)
+    h.let_pass(1.9, *{1, 2, 3} - {leader})
     h.now = 2.0
     fence = h.controller.tick(h.now)  # proposed; it is committed below
     assert h.controller.proposed.image.brokers[leader].fenced
@@ -233,6 +226,8 @@ def test_a_new_controller_drops_uncommitted_state_and_renews_sessions() -> None:
     h.controller.on_leadership_lost()
     h.controller.on_leadership(10.0, h.image)
     assert "ghost" not in h.controller.proposed.image.topics_by_name
+    h.now = 10.5
+    h.heartbeat(1)
     assert not h.controller.tick(11.3).records
     assert h.controller.tick(11.5).records
 

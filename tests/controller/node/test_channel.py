@@ -5,16 +5,12 @@ from __future__ import annotations
 import asyncio
 import random
 from collections.abc import Sequence
-from typing import Any
-from unittest.mock import Mock
 
 import pytest
 
-from dev.support.broker_session import HandClock
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel_controller.rpc import channel as channel_module
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.channel import ControllerChannel, ControllerUnavailableError
 from pegel_controller.rpc.framing import (
@@ -48,55 +44,6 @@ async def test_a_call_in_a_closed_channel_times_out() -> None:
     await channel.close()
     with pytest.raises(ControllerUnavailableError):
         await channel.call("metadata_fetch", m.MetadataFetchRequest(1, 0), 0.05)
-
-
-def _search(
-    monkeypatch: pytest.MonkeyPatch, found: dict[int, Any]
-) -> tuple[ControllerChannel, list[float]]:
-    """A channel to three controllers that never respond, and the time-out of each attempt.
-
-    ``found``: by its number, what an attempt returns instead.
-    """
-    clock, timeouts = HandClock(), []
-
-    async def open_rpc(*arguments: Any) -> Any:
-        timeouts.append(arguments[4])
-        clock.now += arguments[4]
-        if len(timeouts) in found:
-            return found[len(timeouts)]
-        raise TimeoutError
-
-    monkeypatch.setattr(channel_module, "open_rpc", open_rpc)
-    world = World(clock, None, None, None, random.Random(1))  # type: ignore[arg-type]
-    addresses = {node: ("localhost", node) for node in (1, 2, 3)}
-    return ControllerChannel(world, 1, addresses, lambda: ""), timeouts
-
-
-async def test_only_a_long_search_gives_busy_controllers_more_time(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    """A controller whose host is gone must not delay finding the new leader."""
-    channel, timeouts = _search(monkeypatch, {})
-    channel.start()
-    async with asyncio.timeout(60):
-        while len(timeouts) < 21:
-            await asyncio.sleep(0.01)
-    await channel.close()
-    assert timeouts[:21] == [0.5] * 12 + [1.5] * 3 + [0.5] * 3 + [1.5] * 3
-
-
-async def test_the_next_search_is_quick_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Even if the last one succeeded when it gave controllers more time."""
-    found = Mock(closed=False), Mock(active=True, cluster_id="c")
-    channel, timeouts = _search(monkeypatch, {14: found})
-    channel.start()
-    async with asyncio.timeout(60):
-        await channel.wait_connected()
-        channel.drop()
-        while len(timeouts) < 17:
-            await asyncio.sleep(0.01)
-    await channel.close()
-    assert timeouts[12:17] == [1.5, 1.5, 0.5, 0.5, 0.5]
 
 
 class Wire(RpcConnection):

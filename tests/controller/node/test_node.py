@@ -225,9 +225,7 @@ async def test_nodes_of_another_cluster_are_rejected(tmp_path: Path) -> None:
         stranger = HelloRequest(9, ROLE_BROKER, "another-cluster")
         links = active.links
         with pytest.raises(RpcRefusedError, match="belongs to cluster another-cluster") as caught:
-            await open_rpc(
-                real_world(5).network, links, cluster.voters[active.node_id], stranger, 5
-            )
+            await open_rpc(real_world(5).network, links, cluster.voters[active.node_id], stranger)
         assert caught.value.code == ErrorCode.INCONSISTENT_CLUSTER_ID
 
 

@@ -85,12 +85,12 @@ async def test_which_secrets_are_accepted(
     hello = HelloRequest(1, ROLE_BROKER, "cluster")
     try:
         if fails is None:
-            _, told = await open_rpc(world.network, Owner(), address, hello, 20, client)
+            _, told = await open_rpc(world.network, Owner(), address, hello, client)
             assert told.remembers
             assert listening.connected_brokers() == {1}
             return
         with pytest.raises((RpcStrangerError, RpcRefusedError), match=fails):
-            await open_rpc(world.network, Owner(), address, hello, 20, client)
+            await open_rpc(world.network, Owner(), address, hello, client)
         assert server is None or not listening.connected_brokers()
     finally:
         await listening.close()
@@ -141,8 +141,8 @@ async def test_connections_that_used_a_removed_secret_are_closed() -> None:
     server = RpcServer(world, cast("RpcService", Service()), secrets=known)
     address = await server.start("127.0.0.1", 0)
     hello = HelloRequest(1, ROLE_BROKER, "cluster")
-    old, _ = await open_rpc(world.network, Owner(), address, hello, 20, secrets(OLD))
-    new, _ = await open_rpc(world.network, Owner(), address, hello, 20, secrets(NEW))
+    old, _ = await open_rpc(world.network, Owner(), address, hello, secrets(OLD))
+    new, _ = await open_rpc(world.network, Owner(), address, hello, secrets(NEW))
     known.known = (NEW,)
     server.on_secrets_changed()
     while not old.closed:

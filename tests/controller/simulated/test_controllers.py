@@ -53,7 +53,8 @@ def test_a_deposed_controller_returns_no_outdated_state() -> None:
 
     async def ask(n: int, method: str, request: Any) -> list[object]:
         greeting = HelloRequest(100, ROLE_BROKER)
-        connection, _hello = await open_rpc(world.network, _Owner(), CONTROLLERS[n], greeting, 1.0)
+        async with asyncio.timeout(1.0):
+            connection, _hello = await open_rpc(world.network, _Owner(), CONTROLLERS[n], greeting)
         try:
             async with asyncio.timeout(3.0):
                 return await connection.call(method, request.to_wire())

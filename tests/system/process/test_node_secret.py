@@ -41,5 +41,5 @@ async def test_a_secret_can_be_added_while_the_nodes_run(tmp_path: Path) -> None
         host, _, port = at.partition(":")
         with pytest.raises(RpcRefusedError, match="has no secret"):
             await open_rpc(
-                real_world(1).network, Owner(), (host, int(port)), HelloRequest(9, ROLE_BROKER), 20
+                real_world(1).network, Owner(), (host, int(port)), HelloRequest(9, ROLE_BROKER)
             )

@@ -51,7 +51,9 @@ def test_a_controller_that_stutters_still_fences_a_hung_broker():
     with story(shape=Shape(nodes=4)) as told:
         stutter(told.cluster, told.cluster.nodes[keep_one_voter(told)], 20.0, stopped=0.45)
         told.cluster.nodes[4].pause()
-        told.pass_time(9.0)
+        told.pass_time(8.0)
+        assert not told.cluster.image().brokers[4].fenced, "the controller is late itself"
+        told.pass_time(7.0)
         assert told.cluster.image().brokers[4].fenced
 
 

@@ -31,7 +31,6 @@ from pegel.types import TopicPartition
 from pegel_broker.coordinator.group.lost_records import LostRecords
 from pegel_broker.coordinator.group.registry import Group
 from pegel_broker.coordinator.group.waits import Wait
-from pegel_broker.coordinator.inter_broker_client import CONNECT_TIMEOUT
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import ReadResult
@@ -399,7 +398,6 @@ class GroupLag:
             rng, image = random.Random(self._world.random.getrandbits(64)), self._replicas.image
             options = ClientOptions(
                 client_id=watcher_id(image.brokers[self._replicas.node_id]),
-                connect_timeout=CONNECT_TIMEOUT,
                 credentials=BrokerCredentials.of(image),
             )
             network, clock = self._world.network, self._world.clock

@@ -57,7 +57,6 @@ INTERRUPT_DELAY = 0.002
 # throttled fetcher works at a time, so a leader that hangs or has no records would keep the other
 # fetchers waiting.
 THROTTLED_WAIT_MS = 20
-THROTTLED_REQUEST_TIMEOUT = 2.0
 # The bytes that a throttled fetch asks for, unless its quota allows fewer in a second.
 THROTTLED_FETCH_BYTES = 1 << 20
 # The longest sleep, in seconds, before the quota is checked again. A higher quota or a cancelled
@@ -72,7 +71,7 @@ class ThrottledFetchers:
 
     Only the fetcher that holds the lock ``turn`` may fetch, and it keeps the lock during the pause
     that follows. Otherwise a broker that receives replicas from many leaders would keep all of
-    those leaders busy.
+    those leaders busy. A fetcher whose response is late gives the lock up.
     """
 
     limit: RateLimit
@@ -132,8 +131,8 @@ class ReplicaFetcher:
         self._log_limit = LogLimit(world.clock.monotonic)
         self._loop = asyncio.get_running_loop()
         self._followed = FetcherSession(options.fetch_max_bytes)
-        timeout = None if throttled is None else THROTTLED_REQUEST_TIMEOUT
-        self._leader = LeaderConnection(leader_id, world, metadata, timeout)
+        self._leader = LeaderConnection(leader_id, world, metadata)
+        self._has_turn = False  # whether this fetcher holds ``ThrottledFetchers.turn``
         self._copier = RecordCopier(
             self._followed,
             world.clock,
@@ -216,6 +215,7 @@ class ReplicaFetcher:
         await end_tasks([self._task])
         self._copier.close()
         self._disconnect()
+        self._leader.close()
 
     # -- rounds
 
@@ -239,10 +239,10 @@ class ReplicaFetcher:
                     back_off = BACK_OFF_MIN
                     continue
                 self._disconnect()
-                if await self._leader.open():
-                    # Check the partitions again before fetching, because one may have been added
-                    # while the fetcher was connecting.
-                    continue
+                await self._leader.open()
+                # Check the partitions again before fetching, because one may have been added while
+                # the fetcher was connecting.
+                continue
             except WrongBrokerError as error:
                 if self._log_limit.due("wrong broker") is not None:
                     _log.warning(
@@ -266,12 +266,20 @@ class ReplicaFetcher:
             await asyncio.sleep(remaining)
 
     async def _throttled_round(self, throttled: ThrottledFetchers) -> None:
-        async with throttled.turn:
+        self._has_turn = await throttled.turn.acquire()
+        try:
             await self._wait_for_quota(throttled.limit)
             # A partition may have been removed or added during the wait.
             if self._followed.partitions and not self._copier.unwritten():
                 await self._round()
                 await self._pause_for_clients(throttled)
+        finally:
+            self._end_turn()
+
+    def _end_turn(self) -> None:
+        if self._throttled is not None and self._has_turn:
+            self._has_turn = False
+            self._throttled.turn.release()
 
     async def _wait_for_change(self) -> None:
         """Wait until there is a partition to fetch and all appended records are written."""
@@ -351,7 +359,7 @@ class ReplicaFetcher:
         return sum(end for end, _ in logs), lag
 
     def _disconnect(self) -> None:
-        self._leader.close()
+        self._leader.disconnect()
         self._interrupting_answer = None
         self._followed.reset()
 
@@ -361,9 +369,9 @@ class ReplicaFetcher:
         answer, self._interrupting_answer = self._interrupting_answer, None
         if answer is None:
             answer = self._leader.send(self._next_request())
-        response = await self._leader.wait_for(answer, self._longest_wait)
+        response = await self._leader.wait_for(answer, self._longest_wait, self._end_turn)
         if response is None:
-            # The leader hangs, or the connection was lost.
+            # The request was interrupted before its session had an id.
             self._disconnect()
             return
         self._answered_at, self._unanswered_since = self._clock.monotonic(), None

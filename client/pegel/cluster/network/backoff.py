@@ -1,7 +1,4 @@
-"""Pauses between attempts: growing, bounded and randomised, so that clients do not retry in step.
-
-Also how long to wait for a response.
-"""
+"""Pauses between attempts: growing, bounded and randomised, so that retries are not in step."""
 
 from __future__ import annotations
 
@@ -29,29 +26,6 @@ class Backoff:
 
     def reset(self) -> None:
         self.attempts = 0
-
-
-class AnswerTimeout:
-    """How long to wait for a response before replacing the connection: ``seconds``.
-
-    After a network partition heals, TCP resends lost data only after a pause that may be as long as
-    the partition was, while a new connection works at once. So this time is short. But the peer may
-    merely be slow: each connection that was replaced in vain doubles the time, up to ``longest``,
-    until responses are fast again.
-    """
-
-    __slots__ = ("_first", "_longest", "seconds")
-
-    def __init__(self, first: float, longest: float) -> None:
-        self._first, self._longest = first, longest
-        self.seconds = first
-
-    def on_timeout(self) -> None:
-        self.seconds = min(2 * self.seconds, self._longest)
-
-    def on_answer(self, took: float) -> None:
-        if took < self._first / 2:
-            self.seconds = self._first
 
 
 def retry_pause(attempts: int, first: float, longest: float, rng: random.Random) -> float:

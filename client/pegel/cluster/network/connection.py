@@ -514,6 +514,10 @@ class Connection:
         """Bytes received so far of an incomplete large response."""
         return self._wire.partial_bytes
 
+    def next_bytes(self) -> asyncio.Future[None]:
+        """Return a future that completes when the broker is next heard. Do not cancel it."""
+        return self._wire.next_bytes()
+
     def retire(self) -> None:
         """Send nothing more, and close when every request has been answered.
 

@@ -442,11 +442,6 @@ class ConnectionPool:
                 connection.withdraw()
         self.drop(node_id, purpose)
 
-    def withdraw_all(self, node_id: int) -> None:
-        """``withdraw`` all connections to this broker."""
-        for purpose in [purpose for other, purpose in self._open if other == node_id]:
-            self.withdraw(node_id, purpose)
-
     def drop_all(self, purpose: str) -> None:
         """Close all connections with this purpose."""
         for key in [key for key in self._open if key[1] == purpose]:
