@@ -210,7 +210,8 @@ class Consumer(Generic[K, V]):
         if isinstance(running.group, GroupSession):
             if not await running.group.settle(ends):
                 raise RequestTimeoutError(
-                    f"group {self._options.group!r} did not settle in {span(timeout or 0)}"
+                    f"timed out after {span(timeout or 0)} while waiting for group "
+                    f"{self._options.group!r} to finish its rebalance"
                 )
             running.buffer.raise_trouble()
         return self.assignment
@@ -327,7 +328,10 @@ class Consumer(Generic[K, V]):
         """
         group = (await self._started_or_leaving(timeout)).group
         if group is None:
-            raise ValueError("offsets are kept by a group, and this consumer has none")
+            raise ValueError(
+                "committed offsets belong to a group, and this consumer has none: create it with "
+                "group=..."
+            )
         wait = self._lifecycle.timeout(timeout)
         chosen = [as_partition(p) for p in partitions] or await self._assigned(wait)
         return await group.offsets.committed(chosen, wait)
@@ -463,7 +467,11 @@ class Consumer(Generic[K, V]):
             ValueError: the partitions of this consumer are assigned by a group.
         """
         if self._options.group is not None and (self._choice.topics or self._running is None):
-            raise ValueError("a group decides which partitions its members read")
+            raise ValueError(
+                "assign() cannot be used, because the group decides which partitions its members "
+                "read; to choose them yourself, create the consumer with partitions=[...] instead "
+                "of topics, and start it first"
+            )
         chosen = [as_partition(p) for p in partitions]
         if self._running is None:
             self._choice.replace(chosen)
@@ -498,7 +506,9 @@ class Consumer(Generic[K, V]):
         left = None if timeout is None else ends - asyncio.get_running_loop().time()
         origin = await self._opening.origin(choice.topics, partitions, left)
         if origin is None:
-            raise _StillOpeningError(f"the consumer did not find its start within {span(wait)}")
+            raise _StillOpeningError(
+                f"timed out after {span(wait)} while looking up the starting offsets"
+            )
         # The look-ups have refreshed the metadata, and a topic may have other partitions now.
         partitions = await choice.find_partitions(wait)
         watch = await choice.watch_patterns()
@@ -650,7 +660,10 @@ class Consumer(Generic[K, V]):
         if self._closed or self._hooks.revoked or self._hooks.lost:
             return
         if self._choice.is_left_to_group:
-            _log.info("group %r: closing a consumer that was dropped", self._options.group)
+            _log.info(
+                "group %r: closing a consumer that the program no longer refers to",
+                self._options.group,
+            )
         self._closing = asyncio.create_task(self.close(SHORT_WAIT), name="close a consumer")
 
     async def _commit_at_exit(self) -> None:
@@ -669,14 +682,14 @@ class Consumer(Generic[K, V]):
         """
         if cluster is not self._cluster:
             raise ValueError(
-                "the consumer belongs to another client, and a transaction to one cluster: make "
-                "consumer and producer with the same client"
+                "the consumer and the transaction's producer belong to different clients: create "
+                "both with the same client"
             )
         running = await self._started()
         if running.group is None or not self.has_group:
             raise ValueError(
-                "a transaction commits what was read to a group: give the consumer a group, and "
-                'commit="batch" or "manual"'
+                "a transaction commits the consumer's offsets for its group: give the consumer a "
+                'group, and commit="batch" or "manual"'
             )
         if self._progress.in_transaction:
             raise ValueError("the consumer is part of another transaction, which has to end first")

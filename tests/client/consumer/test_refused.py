@@ -43,7 +43,7 @@ def test_a_consumer_that_never_joined_does_not_say_that_it_could_not_leave(
                     await consumer.next_batch()
 
     asyncio.run(body())
-    assert "could not say that it leaves" not in caplog.text
+    assert "could not leave the group" not in caplog.text
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])

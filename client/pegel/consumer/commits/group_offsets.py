@@ -450,7 +450,7 @@ class GroupOffsets:
                 "group %r will read %s again, because no transaction has committed them; %s",
                 self._coordinator.name,
                 some(waiting),
-                "drop whatever was gathered from them"
+                "discard any of these records that the program still holds"
                 if self._uses_transactions
                 else "if this consumer needs no transactions, give the transactional producer a "
                 "client of its own",
@@ -485,6 +485,6 @@ NewOffsets = Callable[[Coordinator, SendCommit], GroupOffsets]
 
 def _no_offset(group: str, tp: TopicPartition) -> NoOffsetError:
     return NoOffsetError(
-        f"group {group!r} has no offset for {tp}: seek it, or set offset_reset to earliest or "
-        "latest"
+        f'group {group!r} has no offset for {tp}: call seek(), or set offset_reset to "earliest" '
+        'or "latest"'
     )

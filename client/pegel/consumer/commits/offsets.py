@@ -215,7 +215,7 @@ def check_commit(
         code = ErrorCode.ILLEGAL_GENERATION
     if code in _FENCED:
         raise CommitFailedError(
-            f"group {group!r} took no commit: {code.message} What was read since the "
+            f"the commit for group {group!r} was refused: {code.message} Records read since the "
             "last commit will be read again, maybe by another member",
             code,
             retriable=code is ErrorCode.REBALANCE_IN_PROGRESS,
@@ -446,6 +446,7 @@ async def by_hand(
 
 def not_in_time(timeout: float) -> CommitFailedError:
     return CommitFailedError(
-        f"no commit within {span(timeout)}; what was read since the last one may be read again",
+        f"the coordinator confirmed no commit within {span(timeout)}; records read since the last "
+        "commit may be read again",
         ErrorCode.REQUEST_TIMED_OUT,
     )

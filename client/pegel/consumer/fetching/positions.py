@@ -117,9 +117,9 @@ class Positions:
             self._stop(
                 state,
                 OffsetOutOfRangeError(
-                    f"{state.topic_partition}: offset {state.fetch_offset} is not in the log (any "
-                    "more), and nothing more is read from there: seek, or set offset_reset to "
-                    "earliest or latest"
+                    f"{state.topic_partition}: offset {state.fetch_offset} is out of range, so the "
+                    'partition is no longer read: call seek(), or set offset_reset to "earliest" '
+                    'or "latest"'
                 ),
             )
         elif state.has_unread:
@@ -132,12 +132,13 @@ class Positions:
         tp, read_to = state.topic_partition, state.fetch_offset
         if self._options.offset_reset == "none":
             state.checked_epoch = state.fetched_epoch
-            where = "an offset that it cannot tell" if end_offset < 0 else f"offset {end_offset}"
+            where = "an unknown offset" if end_offset < 0 else f"offset {end_offset}"
             self._stop(
                 state,
                 LogTruncationError(
                     f"{tp}: records were read up to offset {read_to}, but the leader's log differs "
-                    f"from {where} on: an unclean election lost them. Seek to go on"
+                    f"from {where} on, because an unclean leader election lost records; call "
+                    "seek() to continue"
                 ),
             )
         elif state.has_unread:

@@ -31,8 +31,8 @@ _log = logging.getLogger("pegel.consumer")
 # Seconds for which a rebalance waits for a transaction whose reader keeps asking for more records.
 _TRANSACTION_GRACE = 10.0
 _CANCELLED = (
-    "on_revoked was cancelled with the read that ran it, and may not have stored its records; "
-    "open a new consumer to read them again"
+    "on_revoked was cancelled together with the call that ran it, and may not have stored its "
+    "records; open a new consumer to read them again"
 )
 
 
@@ -87,7 +87,9 @@ class HandOverRunner:
     def check_positions(self) -> None:
         """Raise CommitFailedError if the program may have dropped records without knowing it."""
         if not self._hand_over.may_commit_positions:
-            raise CommitFailedError(f"group {self._options.group!r} took no commit: {_CANCELLED}")
+            raise CommitFailedError(
+                f"the commit for group {self._options.group!r} was refused: {_CANCELLED}"
+            )
 
     def on_transaction_end(self) -> None:
         """A hand-over that has waited for the transaction can go on."""
@@ -155,8 +157,8 @@ class HandOverRunner:
             return  # the partitions were lost while this step waited for the reader or a commit
         if step.lost:
             _log.warning(
-                "group %r went on without this member, which has lost %s; what was processed since "
-                "the last commit will be read again",
+                "group %r: this consumer is no longer a member, and has lost %s; records "
+                "processed since the last commit will be read again",
                 self._options.group,
                 some(partitions),
             )

@@ -97,7 +97,7 @@ class ReaderWork:
                 await (self._to_its_end(name, result) if is_read else result)
         except (asyncio.CancelledError, StopIteration, StopAsyncIteration) as error:
             if task.cancelling() > cancellations:
-                _log.warning("%s was cancelled with the call that ran it", name)
+                _log.warning("%s was cancelled together with the call that ran it", name)
                 raise
             # Raised as they are, these would end the reader's loop without a word.
             raise RuntimeError(

@@ -73,8 +73,8 @@ class InTransaction:
         if len(offsets) < len(read):
             gone = ", ".join(str(tp) for tp, committed in read.items() if committed is None)
             raise CommitFailedError(
-                f"group {self.group!r} gave {gone} to another member while the transaction was "
-                "open; what was read from there will be read again"
+                f"group {self.group!r} reassigned {gone} to another member while the transaction "
+                "was open; the records from those partitions will be read again"
             )
         return offsets
 

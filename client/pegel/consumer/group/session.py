@@ -228,8 +228,9 @@ class GroupSession:
             who = self._member.identity
             if who.generation == NO_GENERATION:
                 raise CommitFailedError(
-                    f"group {who.group!r} took no commit: this consumer is not a member now; what "
-                    "was read since the last one will be read again, maybe by another member"
+                    f"the commit for group {who.group!r} was refused: this consumer is not a "
+                    "member at the moment; records read since the last commit will be read again, "
+                    "maybe by another member"
                 )
             try:
                 return await keep(coordinator, offsets, who, ends - loop.time(), ids)
@@ -290,8 +291,8 @@ class GroupSession:
                 await self._member.leave(timeout)
         except (TimeoutError, PegelError) as error:
             _log.warning(
-                "group %r: this member could not say that it leaves, so the others get its "
-                "partitions only when its session ends: %s",
+                "group %r: this consumer could not leave the group, so its partitions are "
+                "reassigned only after its session has timed out: %s",
                 self._context.group,
                 in_words(error),
             )
@@ -362,7 +363,11 @@ class GroupSession:
             case None:
                 await self._member.work()
             case UseClassic(reason=reason):
-                _log.info("group %r: classic protocol, because %s", self._context.group, reason)
+                _log.info(
+                    "group %r: switching to the classic protocol, because %s",
+                    self._context.group,
+                    reason,
+                )
                 with suppress(PegelError, TimeoutError):  # otherwise its session ends later
                     await self._member.leave(timeout)
                 self._member.end()

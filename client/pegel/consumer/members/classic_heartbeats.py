@@ -73,12 +73,13 @@ class PollTimer:
     @property
     def reason(self) -> str:
         """Why an overdue member leaves."""
-        return f"its reader did not come back within {span(self.max_poll_interval)}"
+        return f"the program did not ask for records within {span(self.max_poll_interval)}"
 
     def warn(self, group: str) -> None:
         """Tell the user that the member has left, and which options prevent that."""
         _log.warning(
-            "group %r: this member left: %s; raise max_poll_interval, or lower max_records",
+            "group %r: this consumer left the group, because %s; raise max_poll_interval, or "
+            "lower max_records",
             group,
             self.reason,
         )

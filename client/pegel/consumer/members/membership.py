@@ -263,7 +263,7 @@ class Membership:
         except GroupProtocolError as error:
             self._fail(
                 GroupError(
-                    f"group {self.options.group!r}: a member's subscription: {error}",
+                    f"group {self.options.group!r}: a member's subscription is malformed: {error}",
                     ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
                 )
             )
@@ -278,8 +278,8 @@ class Membership:
         if assignor is None:
             self._fail(
                 GroupError(
-                    f"group {self.options.group!r} uses the assignor "
-                    f"{self.protocol!r}, which is not known here"
+                    f"group {self.options.group!r} uses the assignor {self.protocol!r}, which this "
+                    "client does not support"
                 )
             )
             return
@@ -303,7 +303,7 @@ class Membership:
         except GroupProtocolError as error:
             self._fail(
                 GroupError(
-                    f"group {self.options.group!r}: the assignment: {error}",
+                    f"group {self.options.group!r}: the assignment is malformed: {error}",
                     ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
                 )
             )

@@ -142,7 +142,7 @@ class ModernMember:
         async with asyncio.timeout(timeout):
             await self._left.wait()
         if not self._heartbeats.has_left:
-            raise ClosedError("no coordinator took its last heartbeat")
+            raise ClosedError("no coordinator confirmed the request to leave")
 
     def end(self) -> None:
         self._context.heartbeat_runner.remove(self._heartbeats)
@@ -184,8 +184,8 @@ class ModernMember:
         if self._refused_since is None:
             self._refused_since = now
             _log.warning(
-                "group %r: the last consumer with instance_id %r did not leave; this one gets its "
-                "place when that one's session ends",
+                "group %r: the previous consumer with instance_id %r did not leave the group; "
+                "waiting for its session to time out",
                 self._context.group,
                 self._options.instance_id,
             )
@@ -195,8 +195,9 @@ class ModernMember:
 
 def _too_many(group: str, error: PegelError) -> GroupError:
     return GroupError(
-        f"group {group!r}: no coordinator takes this consumer's heartbeats, which list more topics "
-        f'and partitions than Pegel accepts; leave out group_protocol="consumer": {error}'
+        f"group {group!r}: no coordinator accepts the heartbeats of this consumer, which list "
+        'more topics and partitions than Pegel accepts; leave out group_protocol="consumer": '
+        f"{error}"
     )
 
 
