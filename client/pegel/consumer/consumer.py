@@ -600,7 +600,9 @@ class Consumer(Generic[K, V]):
     ) -> dict[TopicPartition, int]:
         """Look up the offsets of these partitions (default: all). Raises KeyError."""
         running = await self._started()
-        chosen = [self._state(p).topic_partition for p in partitions] or await self._assigned()
+        chosen = [as_partition(p) for p in partitions] or await self._assigned()
+        for tp in chosen:
+            self._state(tp)  # refuses a partition that is not assigned
         return await running.seeker.offsets_at(time, chosen)
 
     async def _seek_to_time(
