@@ -139,7 +139,7 @@ class Bench:
             PegelError: it cannot be created, or it could not be deleted afterwards.
         """
         if self.leftovers:
-            raise PegelError("the run ends here, so that it leaves no more topics behind")
+            raise PegelError("stopping the run, so that no more topics are left behind")
         name = f"{TOPIC_PREFIX}{self._rng.getrandbits(48):012x}"
         config = {
             "min.insync.replicas": str(self.min_insync),
@@ -418,5 +418,5 @@ def _durability(target: Target, topic_config: dict[str, str]) -> str:
     if messages == "1":
         return "every acknowledged batch is synced"
     if target.cluster is None:
-        return "as the cluster is set; the topic asks for no sync"
+        return "as configured in the cluster; the topic does not require a sync"
     return "page cache and replication (the default of both systems)"

@@ -127,7 +127,9 @@ def _attached(command: Sequence[str]) -> Iterator[None]:
         if early:
             said.seek(0)
             words = said.read().decode(errors="replace").strip().splitlines()
-            raise PegelError(f"{command[0]} ended at once: {words[-1] if words else 'no reason'}")
+            raise PegelError(
+                f"{command[0]} exited immediately: {words[-1] if words else 'no reason'}"
+            )
 
 
 def _end(tracer: subprocess.Popen[bytes]) -> None:

@@ -53,7 +53,7 @@ async def _ask_brokers(client: pegel.AsyncClient, timeout: float) -> int | None:
     cluster = await client.admin.describe_cluster(timeout=timeout)
     await asyncio.gather(*(ask(b.node_id) for b in cluster.brokers if not b.fenced))
     if not known and failures and all(error.retriable for error in failures):
-        raise PegelError(f"no broker has told its free disk space: {failures[0]}")
+        raise PegelError(f"no broker has reported its free disk space: {failures[0]}")
     return min(known, default=None)
 
 
@@ -123,6 +123,7 @@ class DiskSpace:
             return
         if free is not None and free < _ALARM_SHARE * self.at_first:
             raise PegelError(
-                f"the load was ended, because the free disk space has fallen from "
-                f"{self.at_first / 1e6:,.0f} MB to {free / 1e6:,.0f} MB: others are writing too"
+                "the load was stopped, because the free disk space has fallen from "
+                f"{self.at_first / 1e6:,.0f} MB to {free / 1e6:,.0f} MB: other programs are "
+                "writing too"
             )

@@ -180,7 +180,7 @@ class _Worker:
             self._process.wait(_STOP_WAIT)
         self._stderr.seek(0)
         said = self._stderr.read().decode(errors="replace").strip().splitlines()
-        return f"a load generator ended without a result: {said[-1] if said else 'no message'}"
+        return f"a load generator exited without a result: {said[-1] if said else 'no message'}"
 
     def end(self) -> None:
         process = self._process

@@ -266,7 +266,7 @@ class KafkaCluster:
                 if not node.alive:
                     log = (self.data_dir / f"node-{node.node_id}.out").read_text()
                     said = reasons_in(log)
-                    raise ClusterError(f"Apache Kafka's node {node.node_id} ended: {said}")
+                    raise ClusterError(f"Apache Kafka's node {node.node_id} exited: {said}")
             if all(self._knows_all(node) for node in self.nodes.values() if node.client):
                 return
             if time.monotonic() - started > within:

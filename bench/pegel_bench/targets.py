@@ -100,8 +100,8 @@ def check_own(targets: Iterable[Target], why: str) -> None:
     for target in targets:
         if target.cluster is None:
             raise ClusterError(
-                f"{why}, so it only takes clusters that it starts, not {target.bootstrap}: "
-                "name no existing cluster with --bootstrap, --compare or PEGEL_BOOTSTRAP"
+                f"{why}, so it needs a cluster that it has started itself, not {target.bootstrap}: "
+                "do not name an existing cluster with --bootstrap, --compare or PEGEL_BOOTSTRAP"
             )
 
 

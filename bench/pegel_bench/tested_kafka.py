@@ -52,20 +52,20 @@ class TestedKafka(KafkaCluster):
 
     def fill_disk(self, node_id: int) -> None:
         """Not supported. Raises ClusterError."""
-        _unable("no disk of Apache Kafka can be filled here")
+        _unable("filling a disk is not supported with Apache Kafka")
 
     def hang_disk(self, node_id: int) -> None:
         """Not supported. Raises ClusterError."""
-        _unable("no disk of Apache Kafka can be made to hang here")
+        _unable("making a disk hang is not supported with Apache Kafka")
 
     def cut(self, one: int, other: int) -> None:
         """Not supported. Raises ClusterError."""
-        _unable("no link between brokers of Apache Kafka can be cut here")
+        _unable("cutting a link between brokers is not supported with Apache Kafka")
 
     def slow(self, one: int, other: int, seconds: float) -> None:
         """Not supported, except to restore the normal speed. Raises ClusterError."""
         if seconds:
-            _unable("no link between brokers of Apache Kafka can be slowed down here")
+            _unable("slowing down a link between brokers is not supported with Apache Kafka")
 
 
 def _unable(text: str) -> NoReturn:

@@ -93,5 +93,5 @@ async def test_a_broker_that_hangs_does_not_turn_the_budget_off():
     client.admin.describe_cluster.return_value.brokers = brokers
     client.admin.describe_log_dirs.side_effect = [silence, [folder], silence, silence]
     assert await _ask_brokers(client, 1) == 500
-    with pytest.raises(PegelError, match="no broker has told its free disk space"):
+    with pytest.raises(PegelError, match="no broker has reported its free disk space"):
         await _ask_brokers(client, 1)

@@ -118,7 +118,7 @@ def read(*runs: tuple[int, int, int, int]) -> LoadResult:
 def test_a_partly_read_topic_is_not_reported_as_complete() -> None:
     part = read((0, 0, 10, 10), (1, 0, 9, 9))
     assert not part.verified
-    assert part.notes == ["1 partitions were not read to their end: give more seconds"]
+    assert part.notes == ["1 partitions were not read to their end: raise --seconds"]
     whole = read((0, 0, 10, 10), (1, 0, 9, 9), (1, 9, 10, 1))
     assert whole.verified
     assert not whole.lost

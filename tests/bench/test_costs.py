@@ -144,7 +144,7 @@ def test_a_program_that_may_not_attach_reports_the_reason(
         loads.append(1)
         return LoadResult(requests=1)
 
-    with pytest.raises(PegelError, match=r"strace ended at once: .*Operation not permitted"):
+    with pytest.raises(PegelError, match=r"strace exited immediately: .*Operation not permitted"):
         costs.observe(load, [os.getpid()])
     assert not loads
 

@@ -122,7 +122,9 @@ def test_a_round_trip_above_the_limit_leaves_only_acks_1(search):
     report, (one, every) = search(Queues(round_trip=0.2), ["1", "all"])
     assert one.figures["records_per_s"] >= 600 / PRECISION
     assert every.figures["records_per_s"] == 0
-    assert every.notes == ["no rate held the limit, not even 12.5 records a second"]
+    assert every.notes == [
+        "no rate stayed within the latency limit, not even 12.5 records a second"
+    ]
     assert [verdict.holds for verdict in judge(report)] == [True, False]
     held, missed = cards(report).split("<h2>acks=all")
     assert "at that rate" in held
@@ -131,7 +133,7 @@ def test_a_round_trip_above_the_limit_leaves_only_acks_1(search):
 
 def test_a_slow_generator_is_named_and_makes_the_result_a_lower_bound(search):
     report, (row,) = search(Queues(generator=400.0), ["all"])
-    assert "the load generator, not the cluster, set the limit" in row.notes[0]
+    assert "the load generator, not the cluster, was the bottleneck" in row.notes[0]
     text = io.StringIO()
     glance.show(Console(file=text, width=80), report)
     assert "≥ 400 records/s" in text.getvalue()

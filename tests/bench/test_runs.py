@@ -246,7 +246,7 @@ async def test_failover_rejects_a_cluster_that_it_cannot_kill() -> None:
     async with FakeCluster() as cluster:
         code, _, err = await finished(await bench("failover", "-b", cluster.bootstrap))
         assert code == 1
-        assert "only takes clusters that it starts" in err
+        assert "needs a cluster that it has started itself" in err
         assert not cluster.topics
 
 

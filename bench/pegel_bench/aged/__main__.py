@@ -95,7 +95,7 @@ def aged(scale: float, kafka: bool, settings: tuple[str, ...], data_dir: str | N
 
 def _why_not(scale: float, kafka: bool) -> str:
     if sys.platform != "linux":
-        return "this needs Linux, whose /proc says what brokers read"
+        return "this needs Linux, because it finds out from /proc how much the brokers read"
     if kafka and (missing := missing_tools()):
         return f"Apache Kafka needs {' and '.join(missing)}: install that first"
     folder, needed = tempfile.gettempdir(), scale * _DISK_BYTES

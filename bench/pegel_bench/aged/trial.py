@@ -324,7 +324,7 @@ class Trial:
         result = self._result
         for load in self._loads:
             if hanging := load.stop():
-                result.findings.append(f"hangs: a client did not end: {hanging}")
+                result.findings.append(f"hangs: a client did not stop: {hanging}")
             if load.failed:
                 result.findings.append(f"client failed: {load.failed}")
             verdict = load.verdict()

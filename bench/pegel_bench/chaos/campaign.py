@@ -414,7 +414,7 @@ class Campaign:
     def _judge(self, cluster: Cluster, load: Load, one: Round, topic: str) -> None:
         hanging = load.stop()
         if hanging:
-            one.findings.append(Finding("hangs", f"a client did not end: {hanging}"))
+            one.findings.append(Finding("hangs", f"a client did not stop: {hanging}"))
         if load.failed:
             one.findings.append(Finding("client failed", str(load.failed)))
         one.findings += missed_wakeups(cluster)
@@ -470,7 +470,7 @@ class Campaign:
 def _finished(clients: Background, who: str, one: Round) -> bool:
     """Wait for them, and note what went wrong. False if one of them hangs."""
     if not clients.stop():
-        one.findings.append(Finding("hangs", f"{who} did not end: {clients.failed}"))
+        one.findings.append(Finding("hangs", f"{who} did not stop: {clients.failed}"))
         return False
     if clients.failed:
         one.findings.append(Finding("stalled", str(clients.failed)))

@@ -176,7 +176,7 @@ def cut_off_controller(scene: Scene) -> None:
 @fault()
 def shatter(scene: Scene) -> None:
     """No node reaches another: there is no majority anywhere."""
-    scene.now("no node reaches another")
+    scene.now("all nodes cut off from each other")
     scene.cluster.network.separate(scene.cluster.nodes, scene.cluster.nodes)
     scene.wait(0.3, 4)
     scene.cluster.network.heal()
@@ -186,7 +186,7 @@ def shatter(scene: Scene) -> None:
 def deaf_leader(scene: Scene) -> None:
     """One way: the leader hears no other node."""
     leader = scene.leader()
-    scene.now(f"leader {leader} hears no node")
+    scene.now(f"leader {leader} receives nothing from other nodes")
     for other in scene.others(leader):
         scene.cluster.network.cut(other, leader)
     scene.wait(0.3, 5)
@@ -197,7 +197,7 @@ def deaf_leader(scene: Scene) -> None:
 def mute_leader(scene: Scene) -> None:
     """One way: no other node hears the leader."""
     leader = scene.leader()
-    scene.now(f"leader {leader} is heard by no node")
+    scene.now(f"leader {leader} cannot send to other nodes")
     for other in scene.others(leader):
         scene.cluster.network.cut(leader, other)
     scene.wait(0.3, 5)

@@ -232,7 +232,7 @@ def _unshare(flags: int) -> None:
     libc = ctypes.CDLL(None, use_errno=True)
     if libc.unshare(flags):
         number = ctypes.get_errno()
-        raise OSError(number, f"no namespaces here: {os.strerror(number)}")
+        raise OSError(number, f"cannot create network namespaces: {os.strerror(number)}")
 
 
 def _enter(namespace: int) -> None:

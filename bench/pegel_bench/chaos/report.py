@@ -108,7 +108,7 @@ def words(outcome: CampaignResult) -> list[str]:
     for one in outcome.rounds:
         for name, number in one.gave_up.items():
             gave_up[name] = gave_up.get(name, 0) + number
-    lines += [f"{n} records were given up: {name}" for name, n in sorted(gave_up.items())]
+    lines += [f"{n} records could not be delivered: {name}" for name, n in sorted(gave_up.items())]
     for one in outcome.rounds:
         lines += [
             f"round {one.number} ({one.name}): {text}" for text in told(one.findings, SHOWN_MAX)

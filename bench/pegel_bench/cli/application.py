@@ -158,7 +158,7 @@ def _drivers(setup: dict[str, Any], acks: list[str]) -> list[str]:
 def _check_load(setup: dict[str, Any]) -> None:
     """Raises click.UsageError: options contradict each other."""
     if setup["processes"] > 1:
-        raise click.BadParameter("it must be 1 for this load", param_hint="--processes")
+        raise click.BadParameter("this load supports only 1 process", param_hint="--processes")
     if given("records") and given("seconds"):
         raise click.UsageError("give either --records or --seconds")
     if given("records") and not given("rate") and given("warm_up") and setup["warm_up"]:

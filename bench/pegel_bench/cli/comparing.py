@@ -62,7 +62,7 @@ def throughput_limits(function: F) -> F:
             "--min-mb-per-s",
             type=_Amount("MB/s", min=0, min_open=True),
             metavar="MB/S",
-            help="Exit with code 3 if a mode writes less.",
+            help="Exit with code 3 if a mode has a lower throughput.",
         ),
         click.option(
             "--min-records-per-s",

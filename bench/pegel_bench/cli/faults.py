@@ -56,8 +56,8 @@ from pegel_tools.cli.value_types import Number
     "--acks",
     default="all",
     show_default=True,
-    help="Values of acks to measure, separated by commas: 0,1,all measures all three. The client "
-    "raw leaves out 0.",
+    help="Values of acks to measure, separated by commas: 0,1,all measures all three. The raw "
+    "client skips 0.",
 )
 @click.option(
     "--rate",
@@ -100,7 +100,7 @@ def failover(**options: Any) -> None:
     check_drivers(drivers)
     acks = choices(setup["acks"], ACKS, "--acks")
     if "0" in acks and set(drivers) == {"raw"}:
-        raise click.UsageError("the client raw needs responses: for --acks 0, use --client pegel")
+        raise click.UsageError("the raw client needs responses: for --acks 0, use --client pegel")
     spec = load_spec(setup, shared["seed"], rate=setup["rate"], delay_ms=setup["delay_ms"] or 0.0)
     setup["first_warm_up"] = 0.0
 

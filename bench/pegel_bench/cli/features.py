@@ -56,7 +56,7 @@ def transactions(**options: Any) -> None:
     records = numbers(setup["records"], "--records")
     producers = numbers(setup["producers"], "--producers")
     if setup["processes"] > 1:
-        raise click.BadParameter("it must be 1 for this load", param_hint="--processes")
+        raise click.BadParameter("this load supports only 1 process", param_hint="--processes")
     spec = load_spec(
         setup,
         shared["seed"],
@@ -83,7 +83,7 @@ def transactions(**options: Any) -> None:
     "protocols",
     default="classic,consumer",
     show_default=True,
-    help="What the members speak.",
+    help="Group protocol of the members.",
 )
 @click.option(
     "--members",
@@ -174,7 +174,7 @@ def queue(**options: Any) -> None:
     shared, setup = split_options(options)
     workers = numbers(setup["workers"], "--workers")
     if setup["processes"] > 1:
-        raise click.BadParameter("it must be 1 for this load", param_hint="--processes")
+        raise click.BadParameter("this load supports only 1 process", param_hint="--processes")
     spec = load_spec(setup, shared["seed"])
     allow(shared, SETTINGS)
 

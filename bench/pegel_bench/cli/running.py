@@ -241,13 +241,13 @@ def _replication(shared: dict[str, Any], found: list[Any]) -> tuple[int, int]:
     replication = shared["replication"] or min(3, *brokers)
     if replication > min(brokers):
         raise click.BadParameter(
-            f"it must not exceed the number of running brokers, {min(brokers)}",
+            f"must not exceed the number of running brokers, {min(brokers)}",
             param_hint="--replication",
         )
     min_insync = shared["min_insync"] or min(2, replication)
     if min_insync > replication:
         raise click.BadParameter(
-            f"it must not exceed the replication factor, {replication}", param_hint="--min-insync"
+            f"must not exceed the replication factor, {replication}", param_hint="--min-insync"
         )
     return replication, min_insync
 

@@ -57,5 +57,5 @@ def failover(
             f"a new leader of partition {partition} is committed",
             first(f"elected partition={topic}-{partition} "),
         ),
-        Moment("acknowledged", "first write by all in-sync replicas since", acknowledged_ms),
+        Moment("acknowledged", "first new write on all in-sync replicas", acknowledged_ms),
     ]

@@ -9,7 +9,7 @@ from pegel.errors import PegelError
 from pegel.protocol.record_batch.batch import HEADER_SIZE
 from pegel_bench.load.spec import SETTLED_WITHIN, LoadSpec
 
-NOTE = "ended early to stay within the budget of bytes (--budget, and the free disk space)"
+NOTE = "stopped early to stay within the byte budget (--budget, and the free disk space)"
 _WARM_UP_SHARE = 0.25
 # Upper bounds for what a log stores beside the values.
 _FRAMING_BYTES = 16

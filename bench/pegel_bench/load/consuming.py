@@ -121,7 +121,7 @@ class Meter:
         left = len(self._ends) - len(self._passed)
         result.verified = not result.interrupted and not left
         if left and not result.interrupted:
-            result.notes.append(f"{left} partitions were not read to their end: give more seconds")
+            result.notes.append(f"{left} partitions were not read to their end: raise --seconds")
         return result
 
 

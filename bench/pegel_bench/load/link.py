@@ -47,8 +47,8 @@ class Link:
                     unsent.clear()
                     return True
                 raise PegelError(
-                    f"a broker closed its connection ({error}); with acks=0 that is how it refuses "
-                    "a batch: its log says why"
+                    f"a broker closed its connection ({error}); with acks=0, this can mean that it "
+                    "refused a batch: see the broker's log"
                 ) from error
             while unsent and sent >= len(unsent[0]):
                 sent -= len(unsent.popleft())

@@ -109,7 +109,9 @@ def _once(
             row.figures["gap_ms"] = (gap[1] - gap[0]) * 1000
             if gap[1] == end:
                 row.lower_bounds.append("gap_ms")
-                row.notes.append("nothing was acknowledged up to the end: the gap is a lower bound")
+                row.notes.append(
+                    "writes had not resumed when the run ended: the gap is a lower bound"
+                )
             row.series = [(round((t - failure.at) * 1000, 1), 1.0) for t, _ in result.series]
             row.events = failure.moments(spec.topic, gap[1], is_open=gap[1] == end)
         rows.append(row)

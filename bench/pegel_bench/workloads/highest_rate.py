@@ -135,11 +135,12 @@ class _Search:
         row.figures["mb_per_s"] = row.figures["records_per_s"] * self._spec.record_bytes / 1e6
         if not held:
             row.notes.append(
-                f"no rate held the limit, not even {shown['offered_per_s']:,.10g} records a second"
+                f"no rate stayed within the latency limit, not even {shown['offered_per_s']:,.10g} "
+                "records a second"
             )
         is_open = missed == math.inf or "held" not in last.figures
         if missed < math.inf and (cause := self._generators_fault(self._latest_at[missed])):
-            row.notes.append(f"the load generator, not the cluster, set the limit: {cause}")
+            row.notes.append(f"the load generator, not the cluster, was the bottleneck: {cause}")
             is_open = True
         elif missed < math.inf:
             row.notes += delay.notes(self._latest_at[missed].figures)

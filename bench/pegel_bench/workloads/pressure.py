@@ -58,7 +58,7 @@ def _measure(
         row.figures["change_max_ms"] = max(changes.seconds) * 1000
     if changes.elections >= 0:
         row.figures["controller_elections"] = changes.elections
-    row.notes += [f"changes of topics failed {n} times: {why}" for why, n in changes.failed.items()]
+    row.notes += [f"topic changes failed {n} times: {why}" for why, n in changes.failed.items()]
     return row
 
 

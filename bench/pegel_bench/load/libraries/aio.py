@@ -80,7 +80,7 @@ async def _several(consumer: Any) -> int:
     """Read the values of several records; returns how many. Raises PegelError: there are none."""
     found = await consumer.getmany(timeout_ms=int(WAIT * 1000), max_records=CALL)
     if not found:
-        raise PegelError(f"aiokafka had nothing to read for {WAIT:g} s")
+        raise PegelError(f"aiokafka received no records for {WAIT:g} s")
     return sum(len([message.value for message in messages]) for messages in found.values())
 
 

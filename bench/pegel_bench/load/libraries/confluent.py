@@ -117,7 +117,7 @@ def _some(found: Any) -> Any:
 
 
 def _nothing() -> PegelError:
-    return PegelError(f"librdkafka had nothing to read for {WAIT:g} s")
+    return PegelError(f"librdkafka received no records for {WAIT:g} s")
 
 
 TASKS: Tasks = {
