@@ -60,9 +60,9 @@ class Authority:
         if step == TRUST_NEW:
             if len(certificates) > 1:
                 raise ValueError(
-                    f"an authority is being replaced: finish that with --authority {DROP_OLD}"
+                    f"the CA is being replaced: finish that with --authority {DROP_OLD}"
                     if not self._next.exists()
-                    else f"there is a new authority already: go on with --authority {USE_NEW}"
+                    else f"there is already a new CA: continue with --authority {USE_NEW}"
                 )
             # By this name, `pegel certificates` shows which brokers still have the old one's.
             added, key = new_authority(f"{self._name} of {datetime.now(UTC):%Y-%m-%d}")
@@ -70,11 +70,13 @@ class Authority:
             certificates.append(added)
         elif step == USE_NEW:
             if not self._next.exists():
-                raise ValueError(f"there is no new authority: begin with --authority {TRUST_NEW}")
+                raise ValueError(f"there is no new CA: begin with --authority {TRUST_NEW}")
             certificates.reverse()
             self._next.replace(self._key)
         elif self._next.exists():
-            raise ValueError(f"the old authority still signs: go on with --authority {USE_NEW}")
+            raise ValueError(
+                f"the old CA still signs the certificates: continue with --authority {USE_NEW}"
+            )
         else:
             certificates = certificates[:1]
         save(self._trusted, "".join(f"{one.strip()}\n" for one in certificates))

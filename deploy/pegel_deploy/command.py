@@ -99,7 +99,7 @@ def plan(
     with _told(output):
         for host in hosts:
             if host.endswith(".whl"):  # the shell has replaced a pattern by several names
-                raise click.UsageError(f"--package takes one wheel, and {host} is another")
+                raise click.UsageError(f"--package takes one wheel, but {host} is a second one")
             if parse_address(host, 1, example="a host's name, such as broker-1")[1] != 1:
                 raise click.UsageError(f"{host}: leave out the port")
         found, notes = write_plan(
@@ -129,8 +129,8 @@ def _told(output: Path) -> Iterator[None]:
         raise click.ClickException(str(error)) from None
     except OSError as error:
         raise click.ClickException(
-            f"{error.filename or output}: {error.strerror or error}; solve this and run it again, "
-            "it continues"
+            f"{error.filename or output}: {error.strerror or error}; fix this, and run the command "
+            "again to continue"
         ) from None
 
 

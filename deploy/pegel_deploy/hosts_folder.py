@@ -141,7 +141,7 @@ def _earlier_options(output: Path) -> Options:
     )
     stored = files.remembered(output, Options) or Options(cluster_id or new_cluster_id(), {})
     if cluster_id not in {"", stored.cluster_id}:
-        raise PlanError("the folders are of 2 clusters: give another --output")
+        raise PlanError("the folders belong to 2 different clusters: give another --output")
     return Options(
         stored.cluster_id,
         stored.hosts | hosts,

@@ -350,8 +350,8 @@ class Installer:
             if not trusts(trusting / "authority.pem", shown / "node.pem"):
                 raise InstallError(
                     "a step of --authority was not installed, so the hosts would not trust each "
-                    f"other. Make up for it on all hosts: copy etc/{missed} of the host's folder "
-                    f"over /etc/pegel/{missed}, which nodes reload within seconds"
+                    f"other. Repeat it on all hosts: copy etc/{missed} of the host's folder over "
+                    f"/etc/pegel/{missed}, which nodes reload within seconds"
                 )
 
     def _prepare_release(self) -> None:
@@ -562,7 +562,9 @@ class Installer:
                 log = self._system.run(
                     "journalctl", "--unit", node.unit, "--lines=10", "--output=cat", check=False
                 )
-                raise InstallError(f"{node} failed; go on to no other host:\n{log.stdout}")
+                raise InstallError(
+                    f"{node} failed; do not continue with other hosts:\n{log.stdout}"
+                )
             if missing is None or state["SubState"] not in _ALIVE:
                 continue
             if not missing:
@@ -577,7 +579,7 @@ class Installer:
                 told, told_at = missing, passed
         raise InstallError(
             f"{node} is not ready yet ({told or 'it does not respond'}), so no other host may "
-            "stop. Run this again to go on waiting"
+            "stop. Run this again to keep waiting"
         )
 
     def _waits_for(self, node: Node, seconds: float) -> str:

@@ -237,8 +237,8 @@ def demoted_admin(nodes: Iterable[Mapping[str, str]]) -> Iterator[str]:
     listed = ({name.strip() for name in node["super.users"].split(";")} for node in nodes)
     if any(f"User:{ADMIN}" not in names for names in listed):
         yield (
-            f"your super.users lacks User:{ADMIN}, so ACLs apply to {ADMIN}, as whom health checks "
-            f"and the schema registry log in: add ;User:{ADMIN}"
+            f"your super.users lacks User:{ADMIN}, so ACLs apply to {ADMIN}, the user of the "
+            f"health checks and the schema registry: add ;User:{ADMIN}"
         )
 
 
@@ -403,7 +403,9 @@ def known_hosts(files: Iterable[tuple[str, str]]) -> tuple[dict[str, tuple[int, 
         except (KeyError, ValueError) as error:
             raise PlanError(f"{name}/etc/server.properties is damaged: {error}") from None
     if len(clusters) > 1:
-        raise PlanError(f"the folders are of {len(clusters)} clusters: give another --output")
+        raise PlanError(
+            f"the folders belong to {len(clusters)} different clusters: give another --output"
+        )
     return hosts, clusters.pop() if clusters else ""
 
 

@@ -93,13 +93,13 @@ def refuse_to_overwrite(name: str, before: str, after: str, instead: str) -> Non
     if stamp := _CHECKSUM.search(before):
         if int(stamp[1], 16) != _checksum(planned):
             raise PlanError(
-                f'{name} was changed above "Your own settings", where each run writes it anew: '
-                f"move your change to {instead}, and delete the first line of {name}"
+                f'{name} was changed above "Your own settings", where each run overwrites it: move '
+                f"your change to {instead}, and delete the first line of {name}"
             )
     elif lost := sorted(set(planned) - set(parsed(name, after))):
         raise PlanError(
-            f'{name} has {", ".join(lost)} above "Your own settings", where each run writes it '
-            f"anew: move that to {instead}, or delete it"
+            f'{name} has {", ".join(lost)} above "Your own settings", where each run overwrites '
+            f"it: move that to {instead}, or delete it"
         )
 
 

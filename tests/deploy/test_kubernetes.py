@@ -248,7 +248,9 @@ def test_names_and_sizes_that_kubernetes_would_reject_are_rejected(
 def test_files_that_cannot_be_written_are_reported_and_written_later(tmp_path: Path) -> None:
     in_the_way = tmp_path / "secrets"
     in_the_way.write_text("")
-    assert f"Error: {in_the_way}: File exists; solve this and run it again" in _plan(tmp_path)
+    assert f"Error: {in_the_way}: File exists; fix this, and run the command again" in _plan(
+        tmp_path
+    )
     in_the_way.unlink()
     assert _plan(tmp_path) == ""
 

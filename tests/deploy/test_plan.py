@@ -216,8 +216,8 @@ def test_no_step_of_the_ca_change_can_be_skipped(tmp_path: Path) -> None:
 
     assert "begin with --authority trust-new" in refusal(USE_NEW)
     assert refusal(TRUST_NEW) == ""
-    assert "go on with --authority use-new" in refusal(TRUST_NEW)
-    assert "go on with --authority use-new" in refusal(DROP_OLD)
+    assert "continue with --authority use-new" in refusal(TRUST_NEW)
+    assert "continue with --authority use-new" in refusal(DROP_OLD)
     assert refusal(USE_NEW) == ""
     assert "finish that with --authority drop-old" in refusal(TRUST_NEW)
     assert refusal(DROP_OLD) == ""

@@ -154,7 +154,7 @@ def _run(command: str) -> str:
             check=False,
         ).stdout
     except subprocess.TimeoutExpired:
-        raise ContainerError(f"`{command}` has not ended within {_COMMAND_TIMEOUT} s") from None
+        raise ContainerError(f"`{command}` timed out after {_COMMAND_TIMEOUT} s") from None
 
 
 def _name_listeners(found: dict[str, str], convention: Convention) -> None:

@@ -69,11 +69,13 @@ def run_container(environment: Mapping[str, str], mounted: str | None) -> int:
     settings["data.dir" if settings.get("data.dir") else "log.dirs"] = str(directory)
     volumes.require_writable(directory)
     _log.info(
-        "read the variables as those of %s; user %d keeps the records in %s",
+        "reading the variables as those of %s; user %d keeps the records in %s",
         *(found.convention.name, os.getuid(), directory),
     )
     if found.ignored:
-        print(f"settings without a meaning here, ignored: {', '.join(found.ignored)}", flush=True)
+        print(
+            f"ignoring settings that do not apply to Pegel: {', '.join(found.ignored)}", flush=True
+        )
     earlier = volumes.earlier_run(directory)
     if found.convention is BITNAMI and earlier == volumes.EarlierRun():
         _run_init_scripts(Path(bitnami.INIT_SCRIPTS))

@@ -172,7 +172,7 @@ def _refusal(directory: Path, lifetime: Lifetime) -> str:
     else:
         discard = "another volume, or a new directory on this one in KAFKA_LOG_DIRS"
     return (
-        f"{directory} holds data of Apache Kafka, which Pegel cannot take over; nothing was "
-        f"changed. To start without it, use {discard}. To keep the records, run both side by side "
-        "and copy them with `pegel mirror`"
+        f"{directory} holds data of Apache Kafka, which Pegel cannot import; nothing was changed. "
+        f"To start without it, use {discard}. To keep the records, run both side by side and copy "
+        "them with `pegel mirror`"
     )

@@ -150,8 +150,8 @@ class ZooKeeper:
             yield
         except NoAuthError:
             raise ContainerError(
-                f"ZooKeeper does not let brokers meet at {self._folder} without a login: name the "
-                "controllers in KAFKA_CONTROLLER_QUORUM_VOTERS instead"
+                f"ZooKeeper does not let brokers register at {self._folder} without a login: name "
+                "the controllers in KAFKA_CONTROLLER_QUORUM_VOTERS instead"
             ) from None
         except (KazooException, KazooTimeoutError) as error:
             raise UnreachableError from error

@@ -54,7 +54,7 @@ _TABLE = (
     ),
     Unfollowed(
         "KAFKASTORE_TOPIC_REPLICATION_FACTOR",
-        "a new topic gets three replicas, or the brokers' default if they are fewer",
+        "a new topic gets three replicas, or the brokers' default if there are fewer brokers",
         harmless="[123]",
     ),
     Unfollowed("PORT", "the port is that of SCHEMA_REGISTRY_LISTENERS"),
@@ -62,7 +62,7 @@ _TABLE = (
     Unfollowed(
         "(LEADER|MASTER)_.*|(SCHEMA_REGISTRY_)?(INTER_INSTANCE_.*|GROUP_ID)|KAFKAGROUP_.*"
         "|KAFKASTORE_GROUP_ID|HOST_PORT",
-        "copies of the registry have no leader, and each of them writes",
+        "instances of the registry have no leader, and each of them writes",
     ),
     Unfollowed(
         "ACCESS_CONTROL_.*", "browsers cannot call the registry from the page of another site"
