@@ -104,7 +104,8 @@ class NoControllerError(BrokerError):
             f"controller{'s' * many} {names} {'do' if many else 'does'} not answer, and "
             f"{voters // 2 + 1} of {voters} have to"
             if silent
-            else "all of them answer, but none is elected yet; that lasts if most lost their disks"
+            else "all of them answer, but none is elected yet; if most have lost their disks, none "
+            "will be"
         )
         super().__init__(f"no controller leads: {self.reason}")
 
@@ -352,7 +353,7 @@ def error_name(code: int) -> str:
 
 def left_out(what: str) -> BrokerError:
     """The error to raise if a broker's response does not contain what was asked for."""
-    detail = "the broker left it out of its answer: check whether it was done"
+    detail = "the broker returned no result for it: check whether it took effect"
     return broker_error(ErrorCode.UNKNOWN_SERVER_ERROR, what, detail)
 
 
@@ -374,7 +375,7 @@ def broker_error(
     if known in _RESOURCES:
         return _denied(known, what, text, needs, name)
     if known is ErrorCode.INVALID_RECORD and (why := why_fenced(text)) is not None:
-        text = f"this came too late, and was not written: {why}"
+        text = f"the write was fenced: {why}"
         return RecordFencedError(f"{what}: {text} ({error_name(code)})", known)
     return _BY_CODE.get(known, BrokerError)(f"{what}: {text} ({error_name(code)})", known)
 

@@ -50,7 +50,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("kafka_settings", "Broker settings, one NAME=VALUE each.", type="linelist")
     parser.addini(
         "kafka_env",
-        "Environment variables that get an address which is the same in all tests.",
+        "Environment variables to set to a bootstrap address that is the same in all tests.",
         type="args",
     )
     parser.addini(

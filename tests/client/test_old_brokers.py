@@ -61,9 +61,9 @@ async def connected(
 
 async def test_locks_need_brokers_that_know_them() -> None:
     async with connected() as (_, client):
-        with pytest.raises(UnsupportedFeatureError, match="has no locks"):
+        with pytest.raises(UnsupportedFeatureError, match="does not support locks"):
             await client.lock("a").acquire()
-        with pytest.raises(UnsupportedFeatureError, match="has no locks"):
+        with pytest.raises(UnsupportedFeatureError, match="does not support locks"):
             await lock_queues(client, 2)
 
 
@@ -324,7 +324,7 @@ async def test_empty_responses_do_not_count_as_success() -> None:
             (ApiKey.DESCRIBE_CONFIGS, DescribeConfigsResponse(), admin.describe_config(topic, "t")),
         ):
             cluster.script(api, empty)
-            with pytest.raises(BrokerError, match="left it out of its answer"):
+            with pytest.raises(BrokerError, match="returned no result for it"):
                 await call
 
 

@@ -106,6 +106,8 @@ def _setting(field: str) -> tuple[str, str]:
 
 def _check_unique(topic: CreatableTopic, first: CreatableTopic) -> None:
     if first.name != topic.name:
-        raise NotationError(f"it collides with {first.name}, as '.' and '_' count as the same")
+        raise NotationError(
+            f"the name collides with {first.name}, as '.' and '_' count as the same"
+        )
     if first != topic:
-        raise NotationError("it is declared twice, in different ways")
+        raise NotationError("the topic is declared twice, with different settings")

@@ -58,5 +58,5 @@ class Pattern:
         used = min(self._thread_time() - began, self._instructions * len(text) * _STEP_SECONDS_MAX)
         self._extra_seconds = max(0.0, self._extra_seconds + used - _USUAL_SECONDS_PER_TEXT)
         if self._extra_seconds > EXTRA_SECONDS_MAX:
-            raise PatternError("it is too complex")
+            raise PatternError("the pattern is too complex")
         return found is not None

@@ -39,7 +39,8 @@ async def renew_secret(request: Request[Message]) -> tuple[int, str]:
     older = [i for i, state in sorted(image.brokers.items()) if not state.listeners]
     if older:
         return ErrorCode.UNSUPPORTED_VERSION, (
-            f"broker {older[0]} runs a release that supports one secret at a time: upgrade it first"
+            f"broker {older[0]} runs a release that supports only one secret at a time: upgrade it "
+            "first"
         )
     new = broker.world.random.randbytes(SECRET_BYTES)
     first = image.secret_renewal.first or old
@@ -53,12 +54,12 @@ async def renew_secret(request: Request[Message]) -> tuple[int, str]:
             call = broker.controllers.call("alter_credentials", asked, STEP_TIMEOUT)
             await without_holding_up(request, call)
         except RpcError as error:
-            return ErrorCode.REQUEST_TIMED_OUT, f"not replaced, try again: {error}"
+            return ErrorCode.REQUEST_TIMED_OUT, f"the secret was not replaced, try again: {error}"
         known = broker.image
         if (known.inter_broker_secret, known.secret_renewal) != (secret, renewal):
             return ErrorCode.INVALID_REQUEST, (
-                "not replaced: that is under way already, or the active controller runs an older "
-                "release; try again"
+                "the secret was not replaced: a replacement is already in progress, or the active "
+                "controller runs an older release; try again"
             )
     _log.info(Event("broker_secret_replaced"))
     return 0, ""

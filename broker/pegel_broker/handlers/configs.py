@@ -118,7 +118,10 @@ def _entries(broker: Broker, kind: int, name: str) -> dict[str, ConfigEntry]:
 def _check_own(broker: Broker, name: str, also: str = "") -> None:
     """A broker's static configs are known only to itself."""
     if name != str(broker.node_id):
-        message = f"This broker describes only itself: name {broker.node_id}{also}, not {name!r}"
+        message = (
+            f"This broker can only describe its own configs: specify {broker.node_id}{also}, not "
+            f"{name!r}"
+        )
         raise TopicError(ErrorCode.INVALID_REQUEST, message)
 
 

@@ -120,7 +120,7 @@ def _refused(why: str, code: int = ErrorCode.INVALID_UPDATE_VERSION) -> UpdateFe
 def _refusal(feature: str, level: int) -> str:
     if LEVELS.get(feature) == level:
         return ""
-    wrong = f"{feature} cannot get level {level}. "
+    wrong = f"{feature} cannot be set to level {level}. "
     if feature not in LEVELS:
         return wrong + "This release does not support this feature."
     return wrong + f"This release only supports version {LEVELS[feature]}"

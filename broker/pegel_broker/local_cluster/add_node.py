@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     "--controller",
     "votes",
     is_flag=True,
-    help="Run a controller too; `pegel cluster quorum add` gives it a vote.",
+    help="Run a controller too; `pegel cluster quorum add` makes it a voter.",
 )
 @click.option("--arbiter", is_flag=True, help="Run only a controller: it votes, but has no data.")
 @click.option("--rack", help="Rack of the node; replicas are spread over racks.")

@@ -386,7 +386,7 @@ def load_current(directory: Path, runs: Callable[[Path], bool] = _seems_to_run) 
         found.save(directory)
     for node_id in changed:
         if node_id in found.nodes:
-            now = f"Its node only votes now, until `pegel cluster quorum remove {node_id}`"
+            now = f"Its node remains a voter, until `pegel cluster quorum remove {node_id}`"
             kind, files = "records", directory / f"node-{node_id}" / "log"
         else:
             now = "Its node will not be started again"

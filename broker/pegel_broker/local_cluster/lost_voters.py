@@ -39,8 +39,8 @@ def require_majority(directory: Path, layout: Layout) -> None:
         help_ = "Restore them from a backup, or start a new cluster in another --data-dir"
         if furthest is not None:
             help_ = (
-                "Restore them from a backup or, if they are lost for good, continue without them: "
-                f"pegel cluster quorum recover --config {furthest.parent}/server.properties"
+                "Restore them from a backup or, if they are permanently lost, continue without "
+                f"them: pegel cluster quorum recover --config {furthest.parent}/server.properties"
             )
         raise click.ClickException(
             f"{names} in {directory}: the metadata log (raft) is missing, and {left} out of "

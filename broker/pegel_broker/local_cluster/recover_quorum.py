@@ -39,7 +39,9 @@ from pegel_tools.cli.value_types import Directory
     is_flag=True,
     help="Its data directory was restored from a copy: recover even if it is the only voter.",
 )
-@click.option("--apply", is_flag=True, help="Do it. Without this, only say what would happen.")
+@click.option(
+    "--apply", is_flag=True, help="Recover the quorum. Without this, only show what would happen."
+)
 def recover(
     config_file: str | None, data_dir: str | None, node_id: int | None, restored: bool, apply: bool
 ) -> None:
@@ -150,9 +152,9 @@ def _refuse_if_led(
     for other, leader in leaders.items():
         if leader is None and config is None:
             raise click.ClickException(
-                f"controller {other} runs, but does not say whether it has a leader, so nothing "
-                "was changed. It may need TLS or the node secret: run this with --config. Or stop "
-                "the other controllers first, if `pegel cluster quorum` finds no leader"
+                f"controller {other} is running, but does not report whether it has a leader, so "
+                "nothing was changed. It may need TLS or the node secret: run this with --config. "
+                "Or stop the other controllers first, if `pegel cluster quorum` finds no leader"
             )
         if leader not in (None, -1, node_id):
             raise click.ClickException(
@@ -163,8 +165,8 @@ def _refuse_if_led(
             )
     if config is None and (unasked := sorted(set(voters) - {node_id} - set(others))):
         click.echo(
-            f"without --config, it cannot be checked whether {', '.join(map(str, unasked))} still "
-            "have a leader: `pegel cluster quorum` must find none"
+            f"without --config, this command cannot check whether {', '.join(map(str, unasked))} "
+            "still have a leader: `pegel cluster quorum` must find none"
         )
 
 
@@ -195,6 +197,7 @@ def _check_user(home: Path) -> None:
         except KeyError:  # of a container
             name = f"#{owner}"
         raise click.ClickException(
-            f"{home} belongs to the user {name}, and the node could not open files of another one: "
-            f"run this with `sudo -u '{name}'`, or as root with `runuser -u '{name}' --`"
+            f"{home} belongs to the user {name}, and the node could not open files that another "
+            f"user creates: run this with `sudo -u '{name}'`, or as root with `runuser -u '{name}' "
+            "--`"
         )

@@ -375,7 +375,7 @@ class Supervisor:
         )
         if not self._page.address.endswith(f":{layout.page}"):
             self._say(
-                f"port {layout.page} is in use, so the live page has another one this time; "
+                f"port {layout.page} is in use, so the live page uses another port this time; "
                 "--page-port sets one permanently"
             )
         return self._page.address
@@ -538,8 +538,8 @@ class Supervisor:
             self._wait(0.2)
         for child in self._alive():
             self._say(
-                f"node {child.node_id} (pid {child.pid}) hangs in the kernel; it ends when "
-                "what it waits for responds, such as its disk"
+                f"node {child.node_id} (pid {child.pid}) hangs in the kernel; it will exit once "
+                "the disk or other device that it waits for responds"
             )
 
 

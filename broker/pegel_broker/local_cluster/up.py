@@ -305,5 +305,7 @@ def _tell_dropped(before: Mapping[str, str], now: Mapping[str, str]) -> None:
     ]
     if dropped:
         click.echo(
-            f"pegel up: set at the last start, but not at this one: {', '.join(dropped)}", err=True
+            "pegel up: these settings were given at the last start, but not now: "
+            f"{', '.join(dropped)}",
+            err=True,
         )

@@ -281,8 +281,8 @@ class BrokerSession:
         )
         if self._awaits_successors and not request.may_wait:
             _log.warning(
-                "no follower has caught up with this stopping broker: the newest records that were "
-                "written with acks=1 may be lost"
+                "this broker is stopping, but no follower has caught up with it: the newest "
+                "records that were written with acks=1 may be lost"
             )
         self._expect_response()
         try:

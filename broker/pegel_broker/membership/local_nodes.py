@@ -54,8 +54,8 @@ def as_still_known(file: Path, values: Mapping[str, str]) -> dict[str, str]:
             f"broker {node_id} was removed from the cluster: `pegel cluster add` adds another"
         )
     click.echo(
-        f"pegel: broker {node_id} was removed from the cluster, so its node only votes now; "
-        "`pegel cluster add` adds another broker",
+        f"pegel: broker {node_id} was removed from the cluster, so its node is only a controller "
+        "now; `pegel cluster add` adds another broker",
         err=True,
     )
     left = {key: value for key, value in values.items() if key not in _OF_BROKERS}

@@ -328,7 +328,7 @@ class ClientListener:
             connection.abort()
         if clients:
             _log.warning(
-                "closed %s of clients: no controller answers, and other brokers may lead by now",
+                "closed %s to clients: no controller answers, and other brokers may lead by now",
                 counted(len(clients), "connection"),
             )
 

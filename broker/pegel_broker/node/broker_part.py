@@ -359,9 +359,8 @@ class BrokerPart:
         await session.unfenced.wait()
         if config.further and not self.broker.image.brokers[config.node_id].listeners:
             _log.warning(
-                "the active controller runs a release with one listener per broker: "
-                "clients of other listeners are sent to that one. Restart this node once all "
-                "nodes run its release"
+                "the active controller runs a release with one listener per broker: all clients "
+                "are directed to a single listener. Restart this node once all nodes are upgraded"
             )
         topics = DeclaredTopics(config, self.broker)
         try:

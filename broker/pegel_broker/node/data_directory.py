@@ -141,7 +141,9 @@ class DataDirectory:
         try:
             self._world.disk.write_file(path, f"{reason}\n".encode())
         except OSError as error:  # after a restart, the next call stops the node again
-            _log.error("cannot save why this node must not serve: %s", advise(error))
+            _log.error(
+                "cannot save the reason why this node must not serve clients: %s", advise(error)
+            )
 
     def _read_cluster_id(self) -> str:
         config, disk, path = self._config, self._world.disk, self._identity_path

@@ -32,7 +32,8 @@ def ignored(config: NodeConfig, image: MetadataImage, voters: Collection[int]) -
     found = []
     if config.mechanisms and config.value_at_start(USERS_FILE_KEY) and image.credentials:
         found.append(
-            f"{USERS_FILE_KEY} is ignored: the cluster has its users, which `pegel users` changes"
+            f"{USERS_FILE_KEY} is ignored: the cluster already has users; change them with `pegel "
+            "users`"
         )
     wanted, is_set = config.settings.get(MIN_ISR, "").strip(), minimum_of(image)
     if wanted and wanted != is_set:
@@ -44,7 +45,8 @@ def ignored(config: NodeConfig, image: MetadataImage, voters: Collection[int]) -
     if more:
         ids = ", ".join(map(str, more))
         found.append(
-            f"--controllers lists some without a vote: {ids}; `pegel cluster quorum add` gives it"
+            f"--controllers lists controllers that are not voters: {ids}; add them with `pegel "
+            "cluster quorum add`"
         )
     return found
 

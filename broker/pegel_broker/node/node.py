@@ -254,7 +254,8 @@ class Node:
             return True
         self.context.fail(
             "the quorum was recovered, and this broker may have metadata that was lost. Start it "
-            "again: it then takes the recovered metadata, and sets aside records that do not fit"
+            "again: it then loads the recovered metadata, and sets aside records that do not match "
+            "it"
         )
         return False
 

@@ -36,8 +36,8 @@ def refuse_separate_cluster(config: NodeConfig, values: Mapping[str, str]) -> No
         return
     address = write_address(host, port)
     problem = (
-        f"{BOOTSTRAP} is {address}, which does not seem to be this host, but the node takes it for "
-        "itself and would form a cluster of its own. Give every node a list of all controllers "
+        f"{BOOTSTRAP} is {address}, which does not seem to be this host, but the node assumes that "
+        "it is, and would form a cluster of its own. Give every node a list of all controllers "
         f"with their ids, such as {CONTROLLERS}=ID@{address},{config.node_id}@THIS-HOST:{port} "
         "(KAFKA_CONTROLLER_QUORUM_VOTERS in a container)"
     )

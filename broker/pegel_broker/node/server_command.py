@@ -187,8 +187,8 @@ def server(
                 f"use --data-dir {parent}"
             )
         raise click.UsageError(
-            f"{config.data_dir} contains data of Apache Kafka, which Pegel cannot take over: "
-            "use another --data-dir (or log.dirs)"
+            f"{config.data_dir} contains data of Apache Kafka, which Pegel cannot import: use "
+            "another --data-dir (or log.dirs)"
         )
     if check:
         if problems := file_problems(config, real_world()):

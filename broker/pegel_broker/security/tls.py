@@ -368,7 +368,9 @@ class NodeNetwork(EncryptedNetwork):
         except HandshakeError as error:
             if there is PortProtocol.BOTH:
                 return await self.below.connect(factory, host, port)
-            self._complaints.tell("no encrypted connection to %s", write_address(host, port), error)
+            self._complaints.tell(
+                "cannot establish a TLS connection to %s", write_address(host, port), error
+            )
             raise
 
 

@@ -207,8 +207,8 @@ class Admin(
             if not defaults:
                 raise
             raise UnsupportedVersionError(
-                f"topic {name!r}: say how many partitions and replicas (partitions=…, "
-                "replication=…), for these brokers are older than defaults for them"
+                f"topic {name!r}: specify partitions=… and replication=…, because these brokers "
+                "are too old for default values"
             ) from None
         try:
             topic_id = _of_topic(name, response.topics, needs="create").topic_id

@@ -154,7 +154,7 @@ class GroupAdmin(AdminBase):
             response = await self._activity(group, topics, self._timeout(timeout))
         except UnsupportedVersionError:
             raise UnsupportedFeatureError(
-                "this cluster does not tell when members of groups were last heard"
+                "this cluster does not report the last heartbeats of group members"
             ) from None
         if response.error_code == ErrorCode.GROUP_ID_NOT_FOUND:
             raise _no_group(group)

@@ -217,7 +217,7 @@ async def _list_once(
     skips_broker = not by_broker.keys() >= cluster.metadata.view.brokers.keys()
     is_unproven = skips_broker and not all(one.names_left_out or one.left_out for one in responses)
     if is_unproven or unlisted(responses) - offline(responses):
-        why = "no broker coordinates some of them now; try again"
+        why = "some of them have no coordinator at the moment; try again"
         raise broker_error(ErrorCode.COORDINATOR_NOT_AVAILABLE, f"the list of {what}", why)
     return by_broker
 

@@ -117,7 +117,7 @@ class RecordAdmin(AdminBase):
         except PegelError as error:
             return dict.fromkeys(before, error)
         found: dict[TopicPartition, int | PegelError] = {
-            tp: broker_error(13, str(tp), "the broker left it out of its answer") for tp in before
+            tp: broker_error(13, str(tp), "the broker returned no result for it") for tp in before
         }
         for answer in response.topics:
             for p in answer.partitions:

@@ -305,7 +305,7 @@ class TransactionAdmin(AdminBase):
                 "abort_transaction(), which ends it in all of its partitions"
             )
         if held.why_unknown:
-            raise ValueError(f"the transaction is not known to hang: {held.why_unknown}")
+            raise ValueError(f"cannot confirm that the transaction is hanging: {held.why_unknown}")
         wait, tp = self._timeout(timeout), held.partition
         now = (await self.held_back([tp], timeout=wait)).get(tp)
         if now is None or not now.hangs or _which(now.producer) != _which(held.producer):

@@ -121,7 +121,7 @@ class BatchFetcher:
                 deadline = cluster.clock.monotonic() + self._timeout
                 continue
             if isinstance(found, Fetched):
-                found = RequestTimeoutError(f"{tp} has nothing committed from offset {start} on")
+                found = RequestTimeoutError(f"{tp} has no committed records from offset {start} on")
             if not found.retriable or cluster.clock.monotonic() >= deadline:
                 raise found
             await asyncio.sleep(cluster.retry_pause(attempts))

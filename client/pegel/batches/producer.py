@@ -257,7 +257,7 @@ class BatchProducer:
             raise TransactionError(f"the broker left {tp} out of its response")
         if result.refusal is not None:
             if not answer.error_code:  # the broker had forgotten the idle producer
-                raise TransactionError(f"{tp} took a batch after it had refused one")
+                raise TransactionError(f"{tp} accepted a batch after refusing an earlier one")
         elif answer.error_code:
             result.refusal = _refusal(tp, answer.error_code, answer.error_message)
         else:

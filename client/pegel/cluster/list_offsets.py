@@ -218,5 +218,5 @@ async def ask_leader(
                 found[tp] = OffsetAndTime(p.offset, p.timestamp, p.leader_epoch)
     for tp in times:
         if tp not in found and tp not in errors:
-            errors[tp] = broker_error(13, str(tp), "the broker left it out of its answer")
+            errors[tp] = broker_error(13, str(tp), "the broker returned no result for it")
     return found, errors

@@ -140,7 +140,7 @@ class HttpAuthenticator:
                 if user is None:
                     raise self._refused(way, credentials, "", "unknown token")
             else:
-                raise self._refused(way, credentials, "", "no such way here")
+                raise self._refused(way, credentials, "", "unsupported authentication method")
             assert user is not None
             if not credentials.calls and not self._is_allowed(user, credentials):
                 raise self._refused(way, credentials, user, "no right to describe the cluster", 403)
@@ -203,7 +203,7 @@ class HttpAuthenticator:
             ways = {
                 f"reload the page, and your browser asks for {self._login}": self._passwords,
                 "send a bearer token": self._tokens,
-                "have your browser show a certificate": self._certificates,
+                "configure a client certificate in your browser": self._certificates,
             }
         return ", or ".join(text for text, way in ways.items() if way is not None)
 

@@ -244,7 +244,10 @@ class HttpServer:
 
     def _ask_api(self, api: Site, connection: _Connection, request: HttpRequest) -> None:
         if len(self.calling) >= MAX_API_REQUESTS:
-            text = f"this node answers {MAX_API_REQUESTS} such requests already: ask another one\n"
+            text = (
+                f"this node is already handling {MAX_API_REQUESTS} such requests: try another "
+                "node\n"
+            )
             connection.respond(self.refusal(text, 503), compressed=False)
             return
         self.connections.pop(connection, None)
@@ -454,7 +457,7 @@ class _Connection(asyncio.Protocol):
         body_max = self._server.body_max
         assert self._request is not None
         if not body_max:
-            raise h11.RemoteProtocolError("no request here has a body", 413)
+            raise h11.RemoteProtocolError("a request body is not allowed here", 413)
         if self._request.method not in {b"POST", b"PUT", b"DELETE"}:
             return  # it has no meaning, but Patroni sends one with GET
         if len(self._body) + len(data) > body_max:
@@ -476,7 +479,7 @@ class _Connection(asyncio.Protocol):
         headers = {name: value.decode("latin-1") for name, value in request.headers}
         asked = HttpRequest(path, query, headers.get(b"accept", ""))
         if request.method not in {b"GET", b"HEAD"} and not self._server.serves(asked):
-            self.respond(text_page("only GET and HEAD\n", 405), compressed=False)
+            self.respond(text_page("only GET and HEAD are allowed\n", 405), compressed=False)
             return
         # On the same host, compression would cost time at both ends and save nothing: a sixth of
         # the time for a long page.

@@ -137,7 +137,11 @@ class LeaderQuestions:
             async with asyncio.timeout(self._timeout):
                 await asyncio.gather(*(ask() for _ in wanted[:_RECORDS_AT_A_TIME]))
         except TimeoutError:  # use what has arrived; the others are requested next time
-            self._on_error(RequestTimeoutError(f"leaders sent no records in {span(self._timeout)}"))
+            self._on_error(
+                RequestTimeoutError(
+                    f"timed out after {span(self._timeout)} while fetching records from the leaders"
+                )
+            )
         return found
 
     async def _read(

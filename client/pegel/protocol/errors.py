@@ -46,7 +46,7 @@ class ErrorCode(IntEnum):
     NOT_LEADER_OR_FOLLOWER = 6, True, (
         "This broker does not lead the partition: refresh the metadata."
     )
-    REQUEST_TIMED_OUT = 7, True, "The broker ran out of time; the request may still take effect."
+    REQUEST_TIMED_OUT = 7, True, "The request timed out on the broker; it may still take effect."
     BROKER_NOT_AVAILABLE = 8, False, "That broker is down: start it, or use another one."
     REPLICA_NOT_AVAILABLE = 9, True, (
         "This broker has no usable replica of the partition: ask the leader."
@@ -57,7 +57,7 @@ class ErrorCode(IntEnum):
     )
     STALE_CONTROLLER_EPOCH = 11, False, "A newer controller has been elected since."
     OFFSET_METADATA_TOO_LARGE = 12, False, (
-        "Commit a shorter text with the offset, or raise offset.metadata.max.bytes."
+        "The offset's metadata is too long: shorten it, or raise offset.metadata.max.bytes."
     )
     NETWORK_EXCEPTION = 13, True, "The connection broke, so the outcome is unknown."
     COORDINATOR_LOAD_IN_PROGRESS = 14, True, (
@@ -92,7 +92,7 @@ class ErrorCode(IntEnum):
         "Choose a session timeout from group.min.session.timeout.ms to "
         "group.max.session.timeout.ms."
     )
-    REBALANCE_IN_PROGRESS = 27, False, "Partitions are being assigned anew: join again to get some."
+    REBALANCE_IN_PROGRESS = 27, False, "The group is rebalancing: join again to get partitions."
     INVALID_COMMIT_OFFSET_SIZE = 28, False, (
         "The commit does not fit into one batch: commit fewer partitions at once."
     )
@@ -114,7 +114,7 @@ class ErrorCode(IntEnum):
         "Client and broker share no version of this request: upgrade the older one."
     )
     TOPIC_ALREADY_EXISTS = 36, False, "The topic already exists: use it, or choose another name."
-    INVALID_PARTITIONS = 37, False, "A topic needs at least one partition, and can only get more."
+    INVALID_PARTITIONS = 37, False, "A topic needs at least one partition, and cannot shrink."
     INVALID_REPLICATION_FACTOR = 38, False, (
         "Ask for at least one replica, and at most one for each broker."
     )
@@ -137,13 +137,13 @@ class ErrorCode(IntEnum):
     )
     DUPLICATE_SEQUENCE_NUMBER = 46, False, "The log has this batch already: do not send it again."
     INVALID_PRODUCER_EPOCH = 47, False, (
-        "A newer producer took the place of this one, or its transaction timed out."
+        "A newer producer has fenced this one, or its transaction timed out."
     )
     INVALID_TXN_STATE = 48, False, (
-        "This step does not fit the transaction's state: go on with a new producer."
+        "The transaction's state does not allow this: continue with a new producer."
     )
     INVALID_PRODUCER_ID_MAPPING = 49, False, (
-        "The transactional id has expired, or has another producer: go on with a new producer."
+        "The transactional id has expired, or has another producer: continue with a new producer."
     )
     INVALID_TRANSACTION_TIMEOUT = 50, False, (
         "Shorten the transaction timeout, or raise the brokers' transaction.max.timeout.ms."
@@ -165,7 +165,7 @@ class ErrorCode(IntEnum):
     LOG_DIR_NOT_FOUND = 57, False, "Name one of the broker's log.dirs."
     SASL_AUTHENTICATION_FAILED = 58, False, "The login was refused: check the credentials."
     UNKNOWN_PRODUCER_ID = 59, False, (
-        "The partition has forgotten this producer, which needs a new epoch or id to go on."
+        "The partition has no state for this producer, which needs a new epoch or id to continue."
     )
     REASSIGNMENT_IN_PROGRESS = 60, False, (
         "Replicas are being moved: wait, or cancel that with `pegel cluster moves --cancel`."
@@ -186,7 +186,7 @@ class ErrorCode(IntEnum):
         "This user lacks the right to that delegation token."
     )
     DELEGATION_TOKEN_EXPIRED = 66, False, (
-        "The lifetime of this delegation token is over: create a new one."
+        "This delegation token has expired: create a new one."
     )
     INVALID_PRINCIPAL_TYPE = 67, False, "Write the principal as User:NAME."
     NON_EMPTY_GROUP = 68, False, "The group still has members: stop them first."
@@ -216,11 +216,11 @@ class ErrorCode(IntEnum):
         "The broker's registration is outdated, so the broker has to register again."
     )
     OFFSET_NOT_AVAILABLE = 78, True, (
-        "The new leader does not know yet how much is committed: try again shortly."
+        "The new leader does not know the high watermark yet: try again shortly."
     )
     MEMBER_ID_REQUIRED = 79, False, "Join again, with the member id from this response."
     PREFERRED_LEADER_NOT_AVAILABLE = 80, True, (
-        "The partition's first replica cannot lead now: wait until it is in sync."
+        "The partition's preferred replica cannot lead now: wait until it is in sync."
     )
     GROUP_MAX_SIZE_REACHED = 81, False, (
         "The group is full: stop a member, or raise the brokers' limit on its size."
@@ -249,20 +249,20 @@ class ErrorCode(IntEnum):
     THROTTLING_QUOTA_EXCEEDED = 89, True, (
         "This client is above its quota: wait, or raise the quota with `pegel quotas set`."
     )
-    PRODUCER_FENCED = 90, False, "A newer producer took the place of this one."
+    PRODUCER_FENCED = 90, False, "A newer producer has fenced this one."
     RESOURCE_NOT_FOUND = 91, False, "Nothing has this name: check its spelling."
     DUPLICATE_RESOURCE = 92, False, "Name each user or other resource only once in a request."
     UNACCEPTABLE_CREDENTIAL = 93, False, (
         "The credential cannot be stored: check the user name and the number of iterations."
     )
     INCONSISTENT_VOTER_SET = 94, False, (
-        "The controllers disagree on who votes: compare their settings."
+        "The controllers disagree on the set of voters: compare their settings."
     )
     INVALID_UPDATE_VERSION = 95, False, (
-        "The feature cannot get this level; `pegel cluster features` shows the possible ones."
+        "The feature cannot be set to this level; `pegel cluster features` shows the possible ones."
     )
     FEATURE_UPDATE_FAILED = 96, False, (
-        "The feature keeps its level: the active controller's log has the cause."
+        "The feature's level was not changed: the active controller's log has the cause."
     )
     PRINCIPAL_DESERIALIZATION_FAILURE = 97, False, (
         "The controller cannot tell which user asked: compare the nodes' security settings."
@@ -298,7 +298,7 @@ class ErrorCode(IntEnum):
         "The leader's disk no longer has these records: only its remote storage does."
     )
     FENCED_MEMBER_EPOCH = 110, False, (
-        "The group went on without this member, which has lost its partitions: join again."
+        "This member was fenced, and has lost its partitions: join again."
     )
     UNRELEASED_INSTANCE_ID = 111, False, (
         "Stop the other consumer with this group.instance.id, or wait until its session ends."
@@ -308,7 +308,7 @@ class ErrorCode(IntEnum):
         "The member's assignment has changed: try again after its next heartbeat."
     )
     MISMATCHED_ENDPOINT_TYPE = 114, False, (
-        "A broker was taken for a controller, or the reverse: check the address."
+        "A request for a controller was sent to a broker, or the reverse: check the address."
     )
     UNSUPPORTED_ENDPOINT_TYPE = 115, False, (
         "This node does not serve such clients: connect to a broker."
@@ -317,7 +317,7 @@ class ErrorCode(IntEnum):
         "The cluster has no such controller; `pegel cluster quorum` lists its controllers."
     )
     UNKNOWN_SUBSCRIPTION_ID = 117, False, (
-        "The broker now wants other client metrics: ask it which ones."
+        "The subscription to client metrics has changed: request it again."
     )
     TELEMETRY_TOO_LARGE = 118, False, "Send fewer client metrics at once."
     INVALID_REGISTRATION = 119, False, (
@@ -341,9 +341,9 @@ class ErrorCode(IntEnum):
     INVALID_VOTER_KEY = 125, False, (
         "The request is meant for a controller with another id or data directory."
     )
-    DUPLICATE_VOTER = 126, False, "This controller has a vote already."
+    DUPLICATE_VOTER = 126, False, "This controller is already a voter."
     VOTER_NOT_FOUND = 127, False, (
-        "This controller has no vote; `pegel cluster quorum` lists the voters."
+        "This controller is not a voter; `pegel cluster quorum` lists the voters."
     )
     INVALID_REGULAR_EXPRESSION = 128, False, "Write the pattern in the syntax of RE2."
     REBOOTSTRAP_REQUIRED = 129, False, (
@@ -362,7 +362,7 @@ class ErrorCode(IntEnum):
         "The broker is full: stop some workers, or raise group.share.max.share.sessions."
     )
     GROUP_DELETION_FAILED = 134, False, (
-        "The group still exists: the coordinator's log has the cause."
+        "The group could not be deleted: the coordinator's log has the cause."
     )
     STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED = 135, False, (
         "The description of this Kafka Streams topology was not stored."

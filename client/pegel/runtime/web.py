@@ -50,7 +50,8 @@ def wrong_url(url: str, *, secret: bool = True) -> str:
         return (
             ""
             if _is_here(host) or not secret
-            else f"{url:.200}: write https://, or anybody could answer"
+            else f"{url:.200}: write https://, because without TLS anybody could impersonate the "
+            "server"
         )
     return f"{url!r:.200} is not the URL of a web server: write https://…"
 
@@ -114,5 +115,5 @@ def _read(answer: Any, url: str, deadline: float, bytes_max: int) -> bytes:
         if len(found) > bytes_max:
             raise WebError(f"{url} answered with more than {bytes_max} bytes")
         if time.monotonic() > deadline:
-            raise WebError(f"{url} takes too long to answer")
+            raise WebError(f"the request to {url} timed out")
     return found

@@ -124,7 +124,7 @@ def read_pem(
         data = read(place)
     except (OSError, ValueError) as error:  # a file name that contains a NUL
         # Something this long may be a key without its first line, so do not print it.
-        name = place if len(place) <= _LONGEST_NAME else "what is neither PEM nor a file"
+        name = place if len(place) <= _LONGEST_NAME else "a value that is neither PEM nor a file"
         reason = error.strerror if isinstance(error, OSError) else None
         raise PemError(f"{name} cannot be read: {reason or 'it is not a file name'}") from None
     if data.startswith(_BINARY):

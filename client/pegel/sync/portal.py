@@ -161,7 +161,9 @@ class Portal(Caller):
                 try:
                     self._loop.run_forever()
                 except (KeyboardInterrupt, SystemExit):  # others would wait for ever
-                    _log.exception("a callback wanted to end the client's thread, which goes on")
+                    _log.exception(
+                        "a callback tried to exit the client's thread; the thread keeps running"
+                    )
                 else:
                     return
         finally:

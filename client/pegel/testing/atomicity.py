@@ -75,7 +75,7 @@ def judge(ledger: Ledger) -> Verdict:
     visible = [one for one in ledger.transactions if _check_whole(ledger, verdict, one, seen)]
     known = {value for one in ledger.transactions for value in one.written}
     for value in sorted(seen.keys() - known):
-        verdict.add("phantom", f"{value!r} is of no transaction")
+        verdict.add("phantom", f"{value!r} belongs to no transaction")
     _check_offsets(ledger, verdict, visible)
     for (reader, place), parts in sorted(ledger.reads.items()):
         for part in parts:
@@ -126,7 +126,7 @@ def _check_offsets(ledger: Ledger, verdict: Verdict, visible: list[Transaction])
         if left_out:
             verdict.add(
                 "left out",
-                f"{_at(place, left_out[0])}: {committed} is committed, nothing came of it",
+                f"{_at(place, left_out[0])}: {committed} is committed, but produced no output",
             )
         beyond = [offset for offset in through[place] if offset >= committed]
         if beyond:

@@ -373,7 +373,7 @@ class LocalCluster:
         deadline = time.monotonic() + timeout
         while _is_running(node):
             if time.monotonic() > deadline:
-                raise ClusterError(f"node {node.node_id} is still there after {span(timeout)}")
+                raise ClusterError(f"node {node.node_id} is still running after {span(timeout)}")
             time.sleep(0.001)
         self._is_gone(node)
 
@@ -433,7 +433,7 @@ def _ready_line(process: subprocess.Popen[str]) -> dict[str, Any]:
         process.kill()
         process.wait()
         said = (heard.decode(errors="replace") + process.stderr.read()).strip() or "nothing"
-        raise ClusterError(f"the cluster did not get ready; it said: {said}")
+        raise ClusterError(f"the cluster did not become ready; its output was: {said}")
     found: dict[str, Any] = json.loads(line)
     return found
 

@@ -79,8 +79,8 @@ BROKER_CONFIGS = table([
               "another one. By default, the first active controller generates an id.",
               listed=False),
     ConfigKey("clock.doubt.ms", _T.LONG, "3600000",
-              "For how long older data expires by the earlier time after the clocks have jumped "
-              "ahead, unless a disk is nearly full. 0 accepts the later time at once.",
+              "After the clocks jump ahead, how long existing data still expires as if they had "
+              "not, unless a disk is nearly full. 0 accepts the new time at once.",
               dynamic=True, minimum=0),
     ConfigKey("connection.failed.authentication.delay.ms", _T.INT, "100",
               "Delay before a client is told that its authentication failed.", minimum=0),
@@ -137,7 +137,7 @@ BROKER_CONFIGS = table([
               minimum=1,
               listed=False),
     ConfigKey("group.consumer.assignment.interval.ms", _T.INT, "1000",
-              "Least time between two assignments of a consumer group's partitions.", dynamic=True,
+              "Minimum time between assignments of a consumer group's partitions.", dynamic=True,
               minimum=0),
     ConfigKey("group.consumer.assignors", _T.LIST, "uniform,range",
               "How partitions can be assigned to members. The first one is the default.",
@@ -312,7 +312,7 @@ BROKER_CONFIGS = table([
               "ones are closed at once.",
               dynamic=True, minimum=0),
     ConfigKey("max.connections.per.ip.overrides", _T.STRING, "",
-              "Other maximums for single addresses, each as address:number.",
+              "Overrides of max.connections.per.ip, each as address:number.",
               dynamic=True, check=wrong_overrides),
     ConfigKey("max.decompressed.batch.bytes", _T.INT, "104857600",
               "Largest batch that a producer may send, once it is decompressed. By default, at "
@@ -336,7 +336,7 @@ BROKER_CONFIGS = table([
     ConfigKey("num.partitions", _T.INT, "1",
               "Partitions of a new topic that does not specify a number.", minimum=1),
     ConfigKey("offset.metadata.max.bytes", _T.INT, "4096",
-              "Longest text, in characters, that a client may commit with an offset.",
+              "Longest metadata, in characters, that a client may commit with an offset.",
               dynamic=True, minimum=0),
     ConfigKey("offsets.commit.timeout.ms", _T.INT, "5000",
               "How long a commit waits for the replicas of __consumer_offsets.", minimum=1),
@@ -380,8 +380,9 @@ BROKER_CONFIGS = table([
     ConfigKey("replica.fetch.response.max.bytes", _T.INT, "10485760",
               "Bytes that a follower requests from a leader at a time.", minimum=0),
     ConfigKey("replica.fetch.wait.max.ms", _T.INT, "2000",
-              "Longest time that a leader delays the response to an idle follower. New records are "
-              "sent at once; other news, such as a new high watermark, within half a second.",
+              "Longest time that a leader delays the response to an idle follower. New records "
+              "are sent at once; other updates, such as a new high watermark, within half a "
+              "second.",
               minimum=0),
     ConfigKey("replica.lag.time.max.ms", _T.LONG, "30000",
               "A follower that has not caught up for this long leaves the ISR. A follower that its "

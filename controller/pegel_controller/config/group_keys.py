@@ -61,7 +61,7 @@ def _offload(kind: str) -> ConfigKey:
 
 GROUP_CONFIGS = table([
     _group("consumer.assignment.interval.ms", 1_000,
-           "Least time between two assignments of the group's partitions.", 0),
+           "Minimum time between assignments of the group's partitions.", 0),
     _offload("consumer"),
     _group("consumer.heartbeat.interval.ms", 5_000,
            "How often the group's members send heartbeats.", 1),
@@ -74,7 +74,7 @@ GROUP_CONFIGS = table([
               "The topic to which brokers write a dead letter for each record that the share group "
               "rejects or gives up.", "group", dynamic=True, check=_wrong_dead_letter_topic),
     ConfigKey("share.assignment.interval.ms", _T.INT, "1000",
-              "Least time between two assignments of the share group's partitions.", "group",
+              "Minimum time between assignments of the share group's partitions.", "group",
               "group.share.assignment.interval.ms", dynamic=True, minimum=0, effect=Effect.IDLE,
               why="members of share groups get their partitions at once"),
     _offload("share"),

@@ -114,7 +114,7 @@ def update(
     for asked in request.updates:
         why = _refusal(proposed, known, controllers, asked)
         if why:
-            text = f"{asked.name} cannot get level {asked.level}. {why}"
+            text = f"{asked.name} cannot be set to level {asked.level}. {why}"
             return [], UpdateFeaturesResponse(ErrorCode.INVALID_UPDATE_VERSION, text)
         if asked.level != max(0, level_of(proposed.image, asked.name)):
             records.append(FeatureRecord(asked.name, asked.level))
@@ -143,7 +143,7 @@ def _refusal(
     current = max(0, level_of(proposed.image, asked.name))
     for broker in sorted(proposed.image.brokers) if asked.level > current else ():
         if broker not in known:
-            return f"Broker {broker} has not been heard of, and may not support this feature."
+            return f"Broker {broker} has not reported its features, and may not support this one."
         able = known[broker].get(asked.name, 0)
         if asked.level > able:
             return f"Broker {broker} " + (
@@ -152,7 +152,10 @@ def _refusal(
     if asked.level > current and asked.name in OF_CONTROLLERS:
         for controller, abilities in sorted(controllers.items()):
             if abilities is None:
-                return f"Controller {controller} has not been heard of, and may not support it."
+                return (
+                    f"Controller {controller} has not reported its features, and may not support "
+                    "this one."
+                )
             if asked.level > abilities.get(asked.name, 0):
                 return f"Controller {controller} does not support this feature."
     if asked.level < current and asked.kind == UPGRADE:

@@ -335,11 +335,12 @@ def _with_who_is_needed(change: PartitionChangeRecord) -> PartitionChangeRecord:
         return change
     first = change.last_known_elr[0]
     detail = (
-        f"log ends are compared when broker {first} is back, and the others are or had their time"
+        f"the longest log is chosen when broker {first} is back, and the others are back or have "
+        "timed out"
     )
     if change.is_last_known_empty:
         detail = (
-            f"broker {first} has lost its disk; log ends are compared when a replica with records "
-            "is back, or all are"
+            f"broker {first} has lost its disk; the longest log is chosen when a replica with "
+            "records is back, or all are"
         )
     return replace(change, detail=detail)

@@ -29,7 +29,7 @@ from pegel_controller.rpc.reassignment_messages import (
     ReassignmentResult,
 )
 
-ELECT_UNCLEANLY = "order an unclean election, then cancel"
+ELECT_UNCLEANLY = "run an unclean election, then cancel"
 
 
 def alter(
@@ -202,7 +202,7 @@ def _why_not(old: PartitionState) -> str:
         return f"no replica is known to have all acknowledged records; {ELECT_UNCLEANLY}"
     return (
         f"only {_names(holders)} may have all acknowledged records, and cannot lead now; restart "
-        f"that and {wait}, or give these records up: {ELECT_UNCLEANLY}"
+        f"it and {wait}, or accept the loss of these records: {ELECT_UNCLEANLY}"
     )
 
 

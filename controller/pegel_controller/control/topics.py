@@ -303,8 +303,8 @@ def plan_growth(
         raise TopicError(ErrorCode.INVALID_PARTITIONS, message)
     if topic.count < have:
         message = (
-            f"A topic can only get more partitions: {topic.name} has {have}, so {topic.count} is "
-            "too few."
+            f"The number of partitions can only be increased: {topic.name} has {have}, so "
+            f"{topic.count} is too few."
         )
         raise TopicError(ErrorCode.INVALID_PARTITIONS, message)
     if topic.name in _HOLDS:

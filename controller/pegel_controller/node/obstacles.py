@@ -31,8 +31,8 @@ def formed_again(ours: str, caller: int, theirs: str) -> str:
     return (
         f"this node began a new cluster with an empty disk (metadata log {ours}), but node "
         f"{caller} expects a controller of an older one here (metadata log {theirs}). This node "
-        "serves nobody, because that cluster would never get the records. To keep the old cluster, "
-        "move this node's data directory away, and start it while the others run "
+        "refuses clients, because that cluster would never get the records. To keep the old "
+        "cluster, move this node's data directory away, and start it while the others run "
         f'({_MANUAL}, "Two clusters with one id")'
     )
 
@@ -41,9 +41,9 @@ def old_copy(caller: int) -> str:
     """For a sole voter that was called by a voter which its log does not contain."""
     return (
         f"this node's data directory is a copy from before controller {caller} joined, so it has "
-        "begun a new cluster beside the old one. This node serves nobody, because the old cluster "
-        "would never get the records. To keep the old cluster, move this node's data directory "
-        f'away, and start it while the others run ({_MANUAL}, "A disk is lost")'
+        "begun a new cluster beside the old one. This node refuses clients, because the old "
+        "cluster would never get the records. To keep the old cluster, move this node's data "
+        f'directory away, and start it while the others run ({_MANUAL}, "A disk is lost")'
     )
 
 
@@ -61,12 +61,11 @@ def recovered_without(controller: int, other: int) -> str:
 def recovered_twice(controller: int, other: int) -> str:
     """For a sole voter that has met the controller ``other``, which was recovered separately."""
     return (
-        f"controller {other} has another recovery of the quorum than this node, so there would be "
-        "two clusters. Keep the recovery that clients have used. To keep that of controller "
-        f"{other}, delete its file `raft/history-lost` if it has one, move this node's directory "
-        "`raft` away (its records can stay), start both, and run "
-        f"`pegel cluster quorum add {controller}@HOST:PORT` "
-        f'({_MANUAL}, "Most controllers are lost")'
+        f"controller {other} and this node come from different recoveries of the quorum, so there "
+        "would be two clusters. Keep the recovery that clients have used. To keep that of "
+        f"controller {other}, delete its file `raft/history-lost` if it has one, move this node's "
+        "directory `raft` away (its records can stay), start both, and run `pegel cluster quorum "
+        f'add {controller}@HOST:PORT` ({_MANUAL}, "Most controllers are lost")'
     )
 
 
@@ -138,10 +137,10 @@ def _why_empty_waits(
     if not status.is_voter:
         return (
             "the cluster exists, but this node does not have its metadata log, and waits for a "
-            "leader to copy it from. If most controllers have lost their disks, run "
-            f'{_RECOVER} on one that has not ({_MANUAL}, "Most controllers are lost"). If no '
-            "controller has the log any more, restore it from a copy, or start anew with empty "
-            "data directories on all nodes, including this one"
+            f"leader to copy it from. If most controllers have lost their disks, run {_RECOVER} on "
+            f'one that has not ({_MANUAL}, "Most controllers are lost"). If no controller has the '
+            "log any more, restore it from a copy, or start over with empty data directories on "
+            "all nodes, including this one"
         )
     silent = [v for v in status.voters if v != status.node_id and v not in answers]
     if not silent:

@@ -200,8 +200,8 @@ class ControllerRequests:
         if request.address_check == AddressCheck.NOT_PASSED:
             response = m.RegisterBrokerResponse(
                 ErrorCode.DUPLICATE_BROKER_REGISTRATION,
-                f"Another process has run as broker {request.broker_id} at the same time, and this "
-                "one has not reached itself at its advertised address.",
+                f"Another process has run as broker {request.broker_id} at the same time, and "
+                "this one cannot reach itself at its advertised address.",
             )
         else:
             result = self._controller.register_broker(self._clock.monotonic(), request)

@@ -194,7 +194,7 @@ class VoterChanges:
             message = f"Controller {gone} is not a voter; the voters are {_names(status.voters)}."
             raise _RefusedError(ErrorCode.VOTER_NOT_FOUND, message)
         if request.directory and not status.membership.is_voter(gone, request.directory):
-            message = f"Controller {gone} has its vote with another directory than this one."
+            message = f"Controller {gone} is a voter with a different directory id."
             raise _RefusedError(ErrorCode.VOTER_NOT_FOUND, message)
         left = tuple(voter for voter in status.voters if voter != gone)
         if not left:

@@ -109,7 +109,7 @@ class Following:
             self._incoming_key, self._incoming = key, bytearray()
         if chunk.offset == len(self._incoming):
             if chunk.offset + len(chunk.data) > SNAPSHOT_BYTES_MAX:
-                raise RaftError(f"snapshot {chunk.index} is above {SNAPSHOT_BYTES_MAX} bytes")
+                raise RaftError(f"snapshot {chunk.index} is larger than {SNAPSHOT_BYTES_MAX} bytes")
             self._incoming += chunk.data
             if chunk.done:
                 snapshot = Snapshot.decode(chunk.index, chunk.index_term, bytes(self._incoming))

@@ -324,7 +324,7 @@ class RaftNode:
             names = ", ".join(map(str, unknown))
             return ChangeUnderWayError(f"no answer yet from {names}: start it, or remove it first")
         if not may_follow(self.membership, new):
-            return RaftError("a voter's directory has to lose its vote before another one gets it")
+            return RaftError("remove the voter before adding it with another directory")
         if set(new.voters) & set(new.learners):
             return RaftError("a node cannot be both a voter and a learner")
         for peer in sorted(set(new.voters) - set(self.membership.voters)):

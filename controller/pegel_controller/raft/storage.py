@@ -73,7 +73,9 @@ class RaftStorage:
                 except OSError as error:
                     if not lacks_room(error):
                         raise
-                    _log.warning("the disk is full: the metadata log's directory gets its id later")
+                    _log.warning(
+                        "the disk is full: the metadata log's directory will get its id later"
+                    )
             return found
         finally:
             self._holds_room = self._reserved_space.hold()

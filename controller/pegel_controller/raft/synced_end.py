@@ -47,7 +47,7 @@ class SyncedEnd:
         return Position(*_POSITION.unpack_from(payload)) if payload else Position(0, 0)
 
     def is_copy(self) -> bool:
-        """Whether the note was written to another file than the one that has it now."""
+        """Whether this file is a copy: its identity differs from the one stored in the note."""
         identity = self._payload()[_POSITION.size :]
         return bool(identity) and identity != self._disk.identity(self.path).encode()
 

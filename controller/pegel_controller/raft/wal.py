@@ -205,7 +205,7 @@ class WriteAheadLog:
         except FileNotFoundError:
             pass
         except OSError as error:
-            _log.warning("an old file of the metadata log stays for now: %s", error)
+            _log.warning("an old file of the metadata log cannot be removed yet: %s", error)
             return False
         return True
 

@@ -197,7 +197,7 @@ async def test_partitions_can_be_added(version: int) -> None:
         )
         assert await grow("t", 2) == (
             ErrorCode.INVALID_PARTITIONS,
-            "A topic can only get more partitions: t has 5, so 2 is too few.",
+            "The number of partitions can only be increased: t has 5, so 2 is too few.",
         )
         assert (await grow("nope", 2))[0] == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
 

@@ -132,7 +132,7 @@ def test_a_removed_broker_stays_removed_and_votes_until_its_controller_is_remove
     assert found is not None
     assert [place.roles for place in found.nodes.values()] == [BOTH, BOTH, ARBITER]
     said = capsys.readouterr().err
-    assert "broker 3 was removed. Its node only votes now" in said
+    assert "broker 3 was removed. Its node remains a voter" in said
     assert f"its records stay in {tmp_path}/node-3/log until you delete them" in said
 
     write_controllers(disk, str(tmp_path / "node-1"), {3: None})
@@ -228,7 +228,7 @@ def test_missing_files_are_not_listed(tmp_path: Path, capsys: pytest.CaptureFixt
     write_departures(RealDisk(), str(tmp_path / "node-1"), {3: BrokerStatus(100, gone=True)})
     load_current(tmp_path)
     assert capsys.readouterr().err == (
-        "pegel: broker 3 was removed. Its node only votes now, until `pegel cluster quorum remove "
+        "pegel: broker 3 was removed. Its node remains a voter, until `pegel cluster quorum remove "
         "3`. `pegel cluster add` adds a broker\n"
     )
 

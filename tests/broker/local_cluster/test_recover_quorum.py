@@ -60,7 +60,7 @@ def test_a_container_has_no_properties_file_and_names_its_data_directory(tmp_pat
     assert "belongs to node 3, not 2" in run("--node-id", "2", "--apply")
     said = run("--node-id", "3", "--apply")
     assert "node 3 is the only voter now" in said
-    assert "cannot be checked whether 1, 2 still have a leader" in said
+    assert "cannot check whether 1, 2 still have a leader" in said
     assert "move its directory `raft` away" in said
     assert "node 3 is the only voter already" in run("--node-id", "3")
     # In a copy of a running node, the note may be ahead of the log.

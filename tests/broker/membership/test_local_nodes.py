@@ -46,7 +46,7 @@ def test_a_removed_broker_only_votes_or_is_not_started(
     assert start(1) == {"broker", "controller"}
     assert not capsys.readouterr().err
     assert start(2) == {"controller"}
-    assert "broker 2 was removed from the cluster, so its node only votes now" in (
+    assert "broker 2 was removed from the cluster, so its node is only a controller now" in (
         capsys.readouterr().err
     )
     with pytest.raises(click.ClickException, match="broker 4 was removed"):

@@ -99,7 +99,7 @@ async def test_a_session_expires_with_its_token_unless_it_is_renewed() -> None:
         stranger = await node.connect()
         await log_in(stranger, KEY.token())
         assert (await log_in(stranger, KEY.token("bob"))).error_message == (
-            "A connection keeps its user: open another one for this login"
+            "A connection cannot change its user: open a new connection for this login"
         )
 
 

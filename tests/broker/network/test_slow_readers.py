@@ -303,7 +303,7 @@ async def test_a_segment_that_is_cut_during_a_response_is_damaged() -> None:
         del log.checkpoints.directory.disk.files[log.segments[0].path()].data[-100:]
         with pytest.raises((asyncio.IncompleteReadError, ConnectionResetError)):
             await client.frame()
-        assert "the file is shorter than it was" in log.finding
+        assert "the file has shrunk unexpectedly" in log.finding
 
 
 async def test_an_open_file_that_does_not_outlive_its_topic_is_no_failed_disk() -> None:

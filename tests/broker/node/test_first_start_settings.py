@@ -34,11 +34,11 @@ def test_settings_without_effect_after_the_first_start_are_reported() -> None:
     users = {"sasl_enabled_mechanisms": "PLAIN", "sasl_bootstrap_users_file": "users"}
     assert _ignored() == _ignored(users=False, **users) == _ignored(min_insync_replicas="1") == []
     (told,) = _ignored(**users)
-    assert told.startswith("sasl.bootstrap.users.file is ignored: the cluster has its users")
+    assert told.startswith("sasl.bootstrap.users.file is ignored: the cluster already has users")
     (told,) = _ignored(min_insync_replicas="2")
     assert told.startswith("min.insync.replicas=2 is ignored: the cluster has 1")
     (told,) = _ignored(voters=(2, 3))
-    assert "without a vote: 1" in told
+    assert "that are not voters: 1" in told
 
 
 def test_a_cluster_without_users_says_how_to_create_one() -> None:

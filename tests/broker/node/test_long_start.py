@@ -59,7 +59,7 @@ def test_a_local_cluster_waits_anew_after_each_report(monkeypatch, hangs):
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     with subprocess.Popen([sys.executable, "-c", program], text=True, **pipes) as process:
         if hangs:
-            with pytest.raises(ClusterError, match="it said: loading"):
+            with pytest.raises(ClusterError, match="its output was: loading"):
                 cluster._ready_line(process)
         else:
             assert cluster._ready_line(process) == {"id": 1}

@@ -84,7 +84,7 @@ async def test_deleting_records_ends_if_a_broker_omits_a_partition(
     monkeypatch.setitem(HANDLERS, ApiKey.DELETE_RECORDS, lambda *_: DeleteRecordsResponse())
     async with connected() as (cluster, client):
         cluster.add_topic("t")
-        with pytest.raises(BrokerError, match="left it out"):
+        with pytest.raises(BrokerError, match="returned no result for it"):
             await client.admin.delete_records({TopicPartition("t", 0): -1}, timeout=0.2)
 
 

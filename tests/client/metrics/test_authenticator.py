@@ -105,8 +105,8 @@ async def test_the_number_of_remembered_passwords_is_limited() -> None:
         (b"Basic \xff", "no user and password"),
         (b"Basic " + base64.b64encode(b"\xff:p"), "no user and password"),
         (b"Basic " + base64.b64encode(b"alice"), "no user and password"),
-        (b"Bearer p", "no such way here"),
-        (b"p", "no such way here"),
+        (b"Bearer p", "unsupported authentication method"),
+        (b"p", "unsupported authentication method"),
     ],
 )
 async def test_rejected_visitors(header: bytes, why: str) -> None:
@@ -117,7 +117,10 @@ async def test_rejected_visitors(header: bytes, why: str) -> None:
 
 async def test_error_messages_name_the_missing_setting_of_prometheus() -> None:
     door = HttpAuthenticator(Now(), b"k", passwords=People(), certificates=bytes.decode)
-    for header, why in ((b"", "authentication is required"), (b"Bearer p", "no such way here")):
+    for header, why in (
+        (b"", "authentication is required"),
+        (b"Bearer p", "unsupported authentication method"),
+    ):
         with pytest.raises(AccessDeniedError) as raised:
             await door.admit(RequestCredentials(header, None, "10.0.0.9:5", scrapes=True))
         assert str(raised.value) == (
@@ -149,7 +152,9 @@ async def test_a_certificate_identifies_visitors_without_other_credentials() -> 
     door = HttpAuthenticator(Now(), b"k", passwords=People(alice="p"), certificates=bytes.decode)
     assert await door.admit(shown(b"", b"prometheus")) == "prometheus"
     assert await door.admit(shown(basic("alice", "p"), b"prometheus")) == "alice"
-    with pytest.raises(AccessDeniedError, match="or have your browser show a certificate"):
+    with pytest.raises(
+        AccessDeniedError, match="or configure a client certificate in your browser"
+    ):
         await door.admit(shown(b""))
 
 

@@ -67,7 +67,7 @@ def test_threads_take_turns(client: Client) -> None:
 
 def test_a_thread_does_not_wait_for_itself(client: Client) -> None:
     with client.lock("x"):
-        with pytest.raises(LockError, match="this thread is the owner"), client.lock("x"):
+        with pytest.raises(LockError, match="this thread already holds"), client.lock("x"):
             raise AssertionError
         with pytest.raises(LockTimeoutError):
             client.lock("x").acquire(timeout=0)

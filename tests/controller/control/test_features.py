@@ -126,7 +126,7 @@ def test_a_level_that_a_broker_does_not_support_is_rejected() -> None:
     assert update(h, 0) == ""  # unchanged
     assert level(h) == NOT_OFFERED
     h.fail_over()
-    assert "has not been heard of" in update(h, 1)
+    assert "has not reported its features" in update(h, 1)
 
 
 def test_updates_are_applied_together_or_not_at_all() -> None:

@@ -196,7 +196,7 @@ def test_cancelling_keeps_the_only_eligible_replica() -> None:
     before = h.partition()
     assert h.cancel() == ErrorCode.INVALID_REPLICA_ASSIGNMENT
     assert "only 3 may have all acknowledged records, and cannot lead now" in h.message
-    assert "restart that and cancel when one of 1, 2 has caught up" in h.message
+    assert "restart it and cancel when one of 1, 2 has caught up" in h.message
     assert h.move((1, 2)) == ErrorCode.INVALID_REPLICA_ASSIGNMENT, "the same by another name"
     h.start(1)
     assert h.cancel() == ErrorCode.INVALID_REPLICA_ASSIGNMENT
@@ -223,7 +223,7 @@ def test_records_that_only_an_added_replica_has_can_be_given_up() -> None:
     h = only_an_added_replica_is_eligible()
     h.start(1)
     assert h.cancel() == ErrorCode.INVALID_REPLICA_ASSIGNMENT
-    assert "give these records up: order an unclean election, then cancel" in h.message
+    assert "accept the loss of these records: run an unclean election, then cancel" in h.message
     h.elect_uncleanly()
     assert h.partition().leader == 1
     assert h.cancel() == 0

@@ -364,7 +364,7 @@ def test_the_history_names_the_brokers_that_are_needed() -> None:
     h = without_power()
     first = order(h)[0]
     told = [e for e in h.controller.history.events if e.reason == "page cache lost" and e.topic]
-    assert told[-1].detail.startswith(f"log ends are compared when broker {first} is back, and")
+    assert told[-1].detail.startswith(f"the longest log is chosen when broker {first} is back, and")
     assert {e.detail for e in told[:-1]} == {""}, "somebody was trusted yet"
 
 

@@ -30,7 +30,7 @@ def test_recovery_is_refused_while_the_other_voters_have_a_leader(tmp_path: Path
         (home / "server.properties").unlink()
         done = CliRunner().invoke(recover, [*directory, "--apply"])
         assert done.exit_code == 1, done.output
-        assert "does not say whether it has a leader, so nothing was changed" in done.output
+        assert "does not report whether it has a leader, so nothing was changed" in done.output
 
 
 def test_the_data_directory_is_enough_to_find_the_other_voters() -> None:

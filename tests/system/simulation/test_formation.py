@@ -314,7 +314,7 @@ def test_a_recovery_on_two_controllers_does_not_make_two_clusters(
         _wait(told, 3.0)
         assert rival.disk.exists(marker)
         assert kept.disk.exists(marker) != is_in_use
-        assert "another recovery of the quorum" in caplog.text
+        assert "different recoveries of the quorum" in caplog.text
 
         _kill(rival)
         rival.disk.remove_tree(f"{DATA}/raft")

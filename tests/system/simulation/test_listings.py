@@ -205,7 +205,7 @@ def test_an_offline_coordinator_hides_only_its_own_and_makes_no_transaction_hang
         assert told.run(_transactions(admin)) == transactions
         (held,) = told.run(admin.held_back([PLACE])).values()
         assert (held.hangs, held.transaction, bool(held.why_unknown)) == (False, None, True)
-        with pytest.raises(ValueError, match="not known to hang"):
+        with pytest.raises(ValueError, match="cannot confirm that the transaction is hanging"):
             told.run(admin.abort_hanging(held))
         saved = told.run(offsets_of_groups(told.client, 1.0))
         assert (sorted(saved.committed), bool(saved.why_incomplete)) == (groups, True)

@@ -142,14 +142,14 @@ def test_a_client_that_validates_its_position_at_a_replaced_leader_is_disconnect
         old = told.leader
         cut_off(told.cluster, old)
         told.pass_time(4.0)
-        assert "of clients: no controller answers" not in caplog.text
+        assert "to clients: no controller answers" not in caplog.text
         position = OffsetForLeaderPartition(partition=0, leader_epoch=1)
         request = OffsetForLeaderEpochRequest(
             topics=[OffsetForLeaderTopic(topic="t", partitions=[position])]
         )
         told.run(told.client.admin._ask_broker(old, request, Message, 1.0))
         told.pass_time(4.0)
-        assert "of clients: no controller answers" in caplog.text
+        assert "to clients: no controller answers" in caplog.text
 
 
 def test_a_replaced_leader_never_reports_its_old_end():

@@ -251,5 +251,5 @@ def test_groups_beyond_the_limit_are_counted(monkeypatch):
         found = told.run(_health(told.client))
         assert worst(found.problems) is Health.HEALTHY
         assert found.unchecked == [
-            {"what": "groups", "why": "only 1 of 2 are looked at", "cause": "limit"}
+            {"what": "groups", "why": "only 1 of 2 are checked", "cause": "limit"}
         ]

@@ -254,7 +254,7 @@ def test_a_leader_that_hears_of_its_fencing_but_not_of_its_successor_sends_clien
         written += len(told.waits_for_writes(6.0, topic="u"))
         told.pass_time(0.5)
         assert read == list(range(written))
-        assert "of clients: no controller answers" in caplog.text
+        assert "to clients: no controller answers" in caplog.text
 
 
 @pytest.mark.ci

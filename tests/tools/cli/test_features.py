@@ -57,7 +57,7 @@ async def test_feature_levels_are_shown_and_changed() -> None:
                 await producer.send("orders", b"x")
                 code, out = await features("downgrade", NAME, "0")
                 assert code == 1
-                assert f"stays at level {HIGHEST}: 1 transaction open, that of 't'" in out
+                assert f"stays at level {HIGHEST}: 1 transaction open, including that of 't'" in out
             assert await features("downgrade", NAME, "0") == (0, f"{NAME} has level 0\n")
             assert Feature(NAME, 0, 0, HIGHEST) in await client.admin.describe_features()
             assert "0-2" in (await features())[1]

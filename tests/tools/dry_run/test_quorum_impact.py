@@ -20,12 +20,12 @@ ADD = "`pegel cluster add --controller`, then the `pegel cluster quorum add …`
         ({1}, ""),
         (
             {1, 2},
-            f"; 2 still do, and the loss of either stops the controllers: add a vote with {ADD}",
+            f"; 2 still vote, and the loss of either stops the controllers: add a voter with {ADD}",
         ),
         ({1, 2, 4}, ""),
         (
             {1, 2, 4, 5},
-            f"; 4 still do, and the loss of any 2 stops the controllers: add a vote with {ADD}",
+            f"; 4 still vote, and the loss of any 2 stops the controllers: add a voter with {ADD}",
         ),
     ],
 )
@@ -38,7 +38,7 @@ def test_the_files_of_a_voter_must_be_kept() -> None:
         "its node still votes on the metadata, so keep its files. Before you delete them: {}"
         "`pegel cluster quorum remove 3`"
     )
-    assert files_of_removed(3, {1, 2, 3}) == keep.format(f"add another vote first ({ADD}), then ")
+    assert files_of_removed(3, {1, 2, 3}) == keep.format(f"add another voter first ({ADD}), then ")
     assert files_of_removed(3, {1, 2, 3, 4}) == keep.format("")
     assert files_of_removed(4, {1, 2, 3}) == "its files stay where they are until you delete them"
 

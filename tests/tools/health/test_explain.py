@@ -110,7 +110,7 @@ def test_a_leader_that_was_killed() -> None:
 
 @pytest.mark.parametrize(
     ("made", "since"),
-    [(True, "since the topic was created"), (False, "for as long as the history goes back")],
+    [(True, "since the topic was created"), (False, "as far back as the history goes")],
 )
 def test_a_leader_that_never_changed(made: bool, since: str) -> None:
     history = [ClusterEvent(1, 1, 1, "topic created", topic="t")] if made else []

@@ -43,7 +43,7 @@ def lag(partition: int, records: int | None, seconds: float | None = 0.0) -> Par
          "a at ::1 still has to give back t-1"),
         (group(member("a", 0, target=()), member("b")), [], "a at ::1 still has to give back t-0"),
         (group(member("a", 0), state="PreparingRebalance"), [], "waits until every member"),
-        (group(member("a", 0)), [lag(0, None)], "t-0 cannot be read, having no leader"),
+        (group(member("a", 0)), [lag(0, None)], "t-0 cannot be read without a leader"),
         (group(member("a", 0)), [lag(0, 0), lag(1, 5)],
          "no member reads t-1, though there are unread records; another consumer that sub"),
         (group(member("a")), [lag(1, 5)], "is about to take over; if not, start one that subscr"),
@@ -89,8 +89,8 @@ def test_a_killed_consumer_keeps_its_partitions_until_its_session_ends() -> None
     [found] = explain_group(described, lags, activity)
     assert found.text == (
         "consumer a at ::1 was killed or is cut off (connection closed, no heartbeat for 3 s); "
-        "nobody reads t-0, t-1 until its session ends, in 42 s at most. Then other consumers go on "
-        "there"
+        "nobody reads t-0, t-1 until its session ends, in 42 s at most. Then other consumers take "
+        "over"
     )
     [found] = explain_group(group(member("a", 0)), lags[:1], activity)
     assert found.text.startswith("no consumer is alive: consumer a at ::1 was killed")
@@ -98,7 +98,7 @@ def test_a_killed_consumer_keeps_its_partitions_until_its_session_ends() -> None
     static = replace(member("a", 0), instance_id="a")
     [found] = explain_group(group(static), lags[:1], activity)
     assert "was stopped, killed or is cut off" in found.text
-    assert found.text.endswith("started again with its group.instance.id goes on at once")
+    assert found.text.endswith("restarts with the same group.instance.id resumes at once")
 
 
 def test_a_killed_consumer_matters_only_if_it_has_partitions() -> None:

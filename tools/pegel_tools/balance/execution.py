@@ -39,7 +39,7 @@ class Cluster:
     def with_moving(
         self, planned: Sequence[Move], matters: Callable[[Move], bool]
     ) -> tuple[Move, ...]:
-        """Add the reassignments in progress that the plan counts on, so that they are awaited."""
+        """Return the moves to wait for: the planned ones, and running ones that the plan needs."""
         changed = {move.partition for move in planned}
         return (*planned, *(m for m in self.moving if m.partition not in changed and matters(m)))
 

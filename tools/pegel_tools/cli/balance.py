@@ -40,8 +40,8 @@ limit_option = click.option(
     "--limit",
     type=RATE,
     metavar="RATE",
-    help="Most that each broker copies, such as 20MB/s, until the moves finish. "
-    "[default: whatever clients leave unused]",
+    help="Maximum copy rate of each broker, such as 20MB/s, until the moves finish. [default: "
+    "whatever clients leave unused]",
 )
 
 
@@ -245,7 +245,7 @@ async def change_replication(
     "--limit",
     type=RATE,
     metavar="RATE",
-    help="Most that each broker copies from now on, such as 20MB/s, until the moves finish.",
+    help="Maximum copy rate of each broker from now on, such as 20MB/s, until the moves finish.",
 )
 @click.option("--no-limit", is_flag=True, help="Remove the limit now.")
 @json_option()
@@ -499,7 +499,10 @@ def show_plan(
         for line in rebuild.lines():
             echo(highlight(line, "yellow"))
     if found.moving:
-        echo(f"{counted(len(found.moving), 'partition')} already moving; the plan counts on that")
+        echo(
+            f"{counted(len(found.moving), 'partition')} already moving; the plan takes that into "
+            "account"
+        )
     if not planned.moves:
         echo("nothing else can be moved now" if rebuilds else "balanced: nothing to move")
         return

@@ -53,7 +53,7 @@ async def check(name: str, bootstrap: str, timeout: float, only: int | None, as_
             f"{counted(len(found), 'replica')}: {', '.join(f'{n} {s}' for s, n in states.items())}"
         )
         if states["damaged"]:
-            echo("`pegel cluster health` shows how the repair stands.")
+            echo("`pegel cluster health` shows the progress of the repair.")
     if states["intact"] < len(found):
         raise click.exceptions.Exit(1)
 

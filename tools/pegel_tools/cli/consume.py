@@ -87,7 +87,7 @@ class Decoder(Protocol):
     help="Start at this time: 10m (ago), 2h, 2026-11-23T20:05, seconds or milliseconds since 1970.",
 )
 @click.option("-n", "--max-records", type=click.IntRange(min=1), help="Stop after this many.")
-@click.option("--exit-at-end", is_flag=True, help="Stop at what is the end of the topic now.")
+@click.option("--exit-at-end", is_flag=True, help="Stop at the current end of the topic.")
 @click.option("--committed", is_flag=True, help="Read only committed records (read_committed).")
 @click.option("--with-keys", is_flag=True, help="Print the key and a tab before each value.")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document per record.")

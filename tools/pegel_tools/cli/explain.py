@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 @click.argument("topic", required=False)
 @click.argument("partition", type=PARTITION, required=False)
 @cluster_options
-@click.option("--group", metavar="GROUP", help="Explain what holds this group up instead.")
+@click.option("--group", metavar="GROUP", help="Explain instead why this group makes no progress.")
 @click.option(
     "--last",
     type=click.IntRange(min=1),

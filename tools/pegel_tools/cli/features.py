@@ -101,7 +101,7 @@ async def upgrade(feature: str, level: int | None, bootstrap: str, timeout: floa
 @_feature
 @click.argument("level", type=_level_type)
 @cluster_options
-@click.option("--unsafe", is_flag=True, help="Do it even if something is lost.")
+@click.option("--unsafe", is_flag=True, help="Downgrade even if something is lost.")
 async def downgrade(feature: str, level: int, bootstrap: str, timeout: float, unsafe: bool) -> None:
     """Let all brokers use a lower LEVEL of a feature; 0 stops using it.
 

@@ -21,7 +21,7 @@ async def _open_transactions(admin: Admin, timeout: float) -> str:
     if not found:
         return ""
     return (
-        f"{counted(len(found), 'transaction')} open, that of {found[0]!r} first: stop the "
+        f"{counted(len(found), 'transaction')} open, including that of {found[0]!r}: stop the "
         "producers that write in transactions"
     )
 

@@ -17,7 +17,7 @@ def after_leaving(node_id: int, voters: Collection[int]) -> str:
         return said
     loss = "either" if left == 2 else f"any {left // 2}"
     return (
-        f"{said}; {left} still do, and the loss of {loss} stops the controllers: add a vote "
+        f"{said}; {left} still vote, and the loss of {loss} stops the controllers: add a voter "
         f"with {_ADD}"
     )
 
@@ -26,7 +26,7 @@ def files_of_removed(node_id: int, voters: Collection[int]) -> str:
     """What to do with the files of a removed broker; a node that still votes must keep them."""
     if node_id not in voters:
         return "its files stay where they are until you delete them"
-    first = f"add another vote first ({_ADD}), then " if len(voters) % 2 else ""
+    first = f"add another voter first ({_ADD}), then " if len(voters) % 2 else ""
     return (
         "its node still votes on the metadata, so keep its files. Before you delete them: "
         f"{first}`pegel cluster quorum remove {node_id}`"

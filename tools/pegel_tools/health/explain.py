@@ -55,7 +55,7 @@ CAUSES: Mapping[str, str] = {
         "min.insync.replicas was lowered: replicas that left may no longer lead"
     ),
     Reason.MORE_ARE_NEEDED: "min.insync.replicas was raised",
-    Reason.ORDERED_UNCLEAN: "an operator ordered an unclean election",
+    Reason.ORDERED_UNCLEAN: "an operator requested an unclean election",
     Reason.LOG_ENDS_COMPARED: (
         "all complete replicas lost their page cache; the longest log was chosen"
     ),
@@ -323,7 +323,7 @@ def _why(
         return f"{leads}; this cluster keeps no history that shows why"
     if elected is None:
         made = any(e.kind == TOPIC_CREATED for e in own)
-        since = "since the topic was created" if made else "for as long as the history goes back"
+        since = "since the topic was created" if made else "as far back as the history goes"
         first = ", as the first replica of its list" if p.replicas[:1] == (p.leader,) else ""
         return f"{leads}: it has led {since}{first}"
     if p.replicas == (p.leader,) and _has_lost_disk(elected, own):
@@ -402,8 +402,8 @@ def outlook(
         else ["every replica is in sync"]
     )
     sentences += [
-        f"broker {broker} is slow: it {evidence}. It leads and is in sync only where no other "
-        "replica can take its place, until it has been steady for a while"
+        f"broker {broker} is slow: it {evidence}. Until it has been stable for a while, it stays "
+        "leader or in the ISR only where no other replica can replace it"
         for broker, evidence in (slow or {}).items()
         if broker in p.replicas
     ]

@@ -126,7 +126,7 @@ def _of_lost(group: GroupDescription, members: Members) -> Iterable[str]:
     owned = {tp for member in lost for tp in (*member.partitions, *(member.target or ()))} - taken
     back = ""
     if any(m.instance_id and (m.type == "classic" or m.epoch == _AWAY) for m in lost):
-        back = ". One that is started again with its group.instance.id goes on at once"
+        back = ". A consumer that restarts with the same group.instance.id resumes at once"
     if not members.alive and not members.unheard:
         what = f"it gets {listed(owned)}" if owned else "it gets partitions"
         yield (
@@ -136,7 +136,7 @@ def _of_lost(group: GroupDescription, members: Members) -> Iterable[str]:
     elif owned:
         yield (
             f"{members.why_lost(lost)}; nobody reads {listed(owned)} until {until}. Then other "
-            f"consumers go on there{back}"
+            f"consumers take over{back}"
         )
     elif group.state in _REBALANCING:
         whom = "it" if len(lost) == 1 else "them"
@@ -252,14 +252,14 @@ def _describe(late: _Late) -> str:
         slow = "; if it is only slow, start another one" if len(late.member.partitions) > 1 else ""
         return (
             f"it is alive, but has committed {what}: it is busy with one batch, stuck, paused, or "
-            f"does not commit; look at what it does{begins} at its next record: {following}{slow}"
+            f"does not commit; check what it does{begins} at its next record: {following}{slow}"
         )
     if late.why is _Why.SLOW:
         what = "make it faster, as it has only this partition"
         if (count := len(late.member.partitions)) > 1:
             what = f"start another one, which gets some of its {count} partitions"
         return f"it last made progress {since} ago, but is slow; {what}"
-    guess = "it is slow, stuck, does not commit, or was killed a moment ago; look at what it does"
+    guess = "it is slow, stuck, does not commit, or was killed a moment ago; check what it is doing"
     return guess if lag.waited is not None else f"unless this is a backfill, {guess}"
 
 
@@ -273,8 +273,8 @@ def without_leader(lags: Sequence[PartitionLag]) -> Iterable[str]:
     found = [TopicPartition(lag.topic, lag.partition) for lag in lags if lag.end_offset is None]
     if found:
         yield (
-            f"{listed(found)} cannot be read, having no leader; `pegel explain "
-            f"{found[0].topic}` says why"
+            f"{listed(found)} cannot be read without a leader; `pegel explain {found[0].topic}` "
+            "says why"
         )
 
 

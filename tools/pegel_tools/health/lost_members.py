@@ -40,7 +40,7 @@ class Members:
         """Members send a heartbeat every few seconds; who is silent after that is lost."""
         since = span(round(max(map(self._silence, self.unheard))))
         return (
-            f"the group's coordinator has been in charge for {since}, and has not heard "
+            f"the group's coordinator has been in charge for {since}, and has not heard from "
             f"{self.name(*self.unheard)} yet; ask again in a few seconds"
         )
 

@@ -106,7 +106,7 @@ def held_expiry_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
     found = []
     for node in nodes:
         if seconds := node.expiry_held_back_ms / 1000:
-            text = f"broker {node.node_id} holds deletions by age back by {span(seconds)}: {cause}"
+            text = f"broker {node.node_id} delays time-based retention by {span(seconds)}: {cause}"
             command = (
                 "check the clocks (timedatectl): if most of them show the later time, data expires "
                 "by that time after clock.doubt.ms, an hour by default"

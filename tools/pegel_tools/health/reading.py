@@ -265,7 +265,7 @@ async def read_groups(
         listed.sort(key=lambda group: group.state == "Empty")
         names = [g.group for g in listed if g.protocol_type in {"consumer", "share", ""}]
         if len(names) > GROUPS_MAX:
-            gaps.add("groups", f"only {GROUPS_MAX} of {len(names):,} are looked at", Cause.LIMIT)
+            gaps.add("groups", f"only {GROUPS_MAX} of {len(names):,} are checked", Cause.LIMIT)
         return await admin.describe_groups(names[:GROUPS_MAX], timeout=timeout)
 
     async def state(group: GroupDescription) -> GroupState:

@@ -40,7 +40,7 @@ async def restore_records(request: Request[RestoreRecordsRequest]) -> RestoreRec
 
 def _refusal(topic: str, records: memoryview | None) -> str:
     if records is None or not len(records):
-        return "the request holds no record batch"
+        return "the request contains no record batch"
     if topic in INTERNAL_TOPICS:
         return f"only the brokers write to {topic}: choose another topic"
     try:

@@ -168,7 +168,7 @@ class StateAccess(BrokerService):
             try:
                 await self._applied.wait(max(0.0, deadline - self._clock.monotonic()))
             except TimeoutError:
-                text = "this broker has not applied the newest metadata in time"
+                text = "this broker timed out while catching up with the latest metadata"
                 raise StateAccessError(ErrorCode.REQUEST_TIMED_OUT, text) from None
         return self._image
 

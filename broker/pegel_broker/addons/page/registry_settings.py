@@ -15,7 +15,9 @@ def registry_problems(settings: Mapping[str, str]) -> Iterator[str]:
     url, user = (settings.get(key, "").strip() for key in (REGISTRY_URL, REGISTRY_USER))
     if not url:
         if user:
-            yield f"{REGISTRY_USER} is set, but no schema registry: set {REGISTRY_URL}"
+            yield (
+                f"{REGISTRY_USER} is set, but no schema registry is configured: set {REGISTRY_URL}"
+            )
         return
     try:
         if without_login(url)[1]:

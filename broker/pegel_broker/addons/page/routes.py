@@ -44,7 +44,7 @@ def new_page(node: SiteContext) -> PageSite:
             key=lambda b: (b.fenced, b.node_id != config.node_id, b.node_id),
         )
         if not brokers:
-            raise PegelError("this node has yet to hear of a broker")
+            raise PegelError("this node does not know any broker yet")
         encrypted = networks.of_broker(
             config.listeners[0].name, is_encrypted, ListenerCounters, encrypted=False
         )

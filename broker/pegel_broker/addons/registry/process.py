@@ -36,8 +36,8 @@ def reserve_port(wanted: int | None, ports: Ports) -> int:
     port = wanted or DEFAULT_PORT
     if not ports.hold(port):
         raise click.ClickException(
-            f"port {port} is in use, so the schema registry cannot have it: choose another with "
-            "--registry-port"
+            f"port {port} is in use, so the schema registry cannot listen on it: choose another "
+            "with --registry-port"
         )
     return port
 

@@ -72,6 +72,9 @@ def set_aside(disk: Disk, folder: str, bases: Sequence[int], target: str) -> Non
         disk.rename(f"{folder}/{name}", f"{target}/{name}")
     for path in (target, target.rpartition("/")[0] or "/", folder):
         disk.sync_directory(path)
-    reason = "retention had deleted them, and a copy in several passes has kept them"
+    reason = (
+        "retention had deleted these segments, but copying the directory in several passes kept "
+        "them"
+    )
     advice = "the partition does not need this folder: you can remove it"
     _log.warning(Event("old_segments_set_aside", dir=target, reason=reason, advice=advice))

@@ -50,7 +50,7 @@ def find_folders(disk: Disk, path: str, expected: Container[tuple[str, int]]) ->
             try:
                 move_files(disk, folder, f"{path}/{target}")
             except OSError as error:
-                _log.warning("%s is no longer used, but stays for now: %s", folder, error)
+                _log.warning("%s is no longer used, but cannot be removed yet: %s", folder, error)
                 found.foreign.append(folder)
         elif any(map(is_log_file, names)):
             found.logs[folder] = key

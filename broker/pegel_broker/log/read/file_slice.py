@@ -101,7 +101,7 @@ class FileSlice:
                 self._ensure_readable()
                 data = outcome.result()
                 if len(data) != size:
-                    cut = self._batches.damage("the file is shorter than it was")
+                    cut = self._batches.damage("the file has shrunk unexpectedly")
                     raise SliceLostError(str(self._reads.damaged(cut)))
             except SliceLostError as lost:
                 done(lost)

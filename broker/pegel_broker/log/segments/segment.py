@@ -147,7 +147,7 @@ def remove_leftover(disk: Disk, path: str) -> None:
     try:
         remove_if_there(disk, path)
     except OSError as error:
-        _log.warning("a file that is no longer needed stays for now: %s", error)
+        _log.warning("a file that is no longer needed cannot be removed yet: %s", error)
 
 
 def sync_path(disk: Disk, path: str) -> None:

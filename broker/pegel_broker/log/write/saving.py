@@ -235,7 +235,7 @@ class LogSaver:
                 if not state.deleted:
                     remove_snapshots(directory.disk, state.folder, snapshots)
             except OSError as error:
-                _log.warning("an old producer snapshot stays for now: %s", error)
+                _log.warning("an old producer snapshot cannot be removed yet: %s", error)
                 paths = {offset: snapshot_path(state.folder, offset) for offset in snapshots}
                 return [offset for offset, path in paths.items() if directory.disk.exists(path)]
             return []

@@ -98,4 +98,4 @@ def _image(node: NodeComponents) -> MetadataImage:
         return node.session.image
     if node.session is None and node.controller is not None and node.ready:
         return node.controller.image
-    raise NotKnownYetError("this node has yet to hear of the cluster's users")
+    raise NotKnownYetError("this node has not loaded the cluster's users yet")

@@ -160,7 +160,7 @@ def _missing_vote(controller: ControllerNode, index: int) -> str:
         return "its controller has not caught up with the metadata log"
     status = controller.status()
     if status.node_id in status.voters and not status.is_voter:
-        return "its controller has a new directory and no vote yet"
+        return "its controller has a new data directory and is not a voter yet"
     return ""
 
 

@@ -403,8 +403,8 @@ raft_follower_lag = BROKER.gauge(
 )
 raft_follower_behind = BROKER.gauge(
     "raft_follower_behind_seconds",
-    "How long a controller has lacked part of the metadata log or, after the loss of its "
-    "directory, its vote. Exported by the leader.",
+    "How long a controller has been behind on the metadata log, or unable to vote after losing "
+    "its directory. Exported by the leader.",
     "follower",
 )
 

@@ -83,7 +83,7 @@ class ProduceRequests:
             return self._retried_batches.note((topic, partition), records, result)
         if records is None:
             return PartitionProduceResult(
-                ErrorCode.INVALID_RECORD, message="the request holds no record batch"
+                ErrorCode.INVALID_RECORD, message="the request contains no record batch"
             )
         replica.stats.produced[acks] += 1
         checked = self._check_if_quick(replica, records)

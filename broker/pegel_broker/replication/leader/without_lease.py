@@ -285,8 +285,8 @@ class WithoutLease:
             )
         elif silent:
             _log.warning(
-                "neither a controller nor the brokers %s answer: writes are refused where one of "
-                "them is in sync",
+                "neither a controller nor the brokers %s answer: writes are refused for "
+                "partitions with one of them in the ISR",
                 sorted(silent),
             )
 

@@ -55,7 +55,7 @@ class OldFiles:
         """Delete the replica's old files, or leave them to the operator if they may be needed."""
         for repair in self.of(key):
             if _may_be_last_copy(key, repair, image):
-                _log.error("%s stays: it may have records that no replica has", repair.folder)
+                _log.error("keeping %s: it may have records that no replica has", repair.folder)
             else:
                 await self._logs.remove_set_aside(repair.folder)
         recent = filter(self._is_recent, self._journal.repairs.pop(key, ()))

@@ -161,7 +161,7 @@ class SaslSession:
         if mechanism not in (*sasl_server.mechanisms, BROKER_MECHANISM) or (
             logged_in and mechanism != self._mechanism
         ):
-            self._refused("", mechanism, "no such mechanism here")
+            self._refused("", mechanism, "unsupported SASL mechanism")
             return SaslHandshakeResponse(
                 error_code=ErrorCode.UNSUPPORTED_SASL_MECHANISM,
                 mechanisms=list(sasl_server.mechanisms),
@@ -189,7 +189,7 @@ class SaslSession:
                 error_code=ErrorCode.ILLEGAL_SASL_STATE,
                 error_message="Send SaslHandshake before SaslAuthenticate"
                 if self.failed
-                else "This connection has logged in already",
+                else "This connection is already authenticated",
             )
         lifetime = self._lifetime if self._conversation is None else 0.0
         return SaslAuthenticateResponse(auth_bytes=answer, session_lifetime_ms=int(lifetime * 1000))
@@ -235,7 +235,9 @@ class SaslSession:
         """``lifetime``: seconds for which the credentials are valid."""
         if self.user not in (None, user):
             raise AuthenticationFailedError(
-                "A connection keeps its user: open another one for this login", user, "another user"
+                "A connection cannot change its user: open a new connection for this login",
+                user,
+                "another user",
             )
         try:
             self.principal = (

@@ -182,7 +182,7 @@ def _bearer(claims: Mapping[str, object], rules: TokenRules, now: float) -> Veri
     if expires + rules.clock_skew <= now:
         raise TokenRefusedError(f"it expired {now - expires:.0f} s ago")
     if expires < (issued if begins is None else max(issued, begins)):
-        raise TokenRefusedError("it expires before it begins")
+        raise TokenRefusedError("it expires before it becomes valid")
     if begins is not None and begins - rules.clock_skew > now:
         raise TokenRefusedError(f"it becomes valid in {begins - now:.0f} s; compare the clocks")
     _check_scopes(claims.get(rules.scope_claim), rules.scope_claim)

@@ -88,7 +88,7 @@ class Ownership:
         """
         self._session.check_process()
         if self.is_released:
-            raise LockError(f"{self._what} was released: take it again before you go on")
+            raise LockError(f"{self._what} was released: acquire it again before you continue")
         if self.lost.is_set():
             raise self._lost_error()
 

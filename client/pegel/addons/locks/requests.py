@@ -48,8 +48,8 @@ _ID_BYTES = 16
 # Nothing was changed. A cluster that has just started does not offer shared state yet.
 _REFUSED = {ErrorCode.THROTTLING_QUOTA_EXCEEDED, ErrorCode.UNSUPPORTED_VERSION}
 NOT_OFFERED = (
-    "this cluster has no locks, elections and shared state: that needs Pegel brokers of a release "
-    "that knows them"
+    "this cluster does not support locks, elections and shared state: they need Pegel brokers of a "
+    "release that has them"
 )
 
 
@@ -204,8 +204,9 @@ def state_error(code: int, what: str, message: str | None) -> PegelError:
         error: PegelError = BrokerError(f"{what}: {message or NOT_OFFERED}", known, retriable=True)
     elif known is ErrorCode.REQUEST_TIMED_OUT:
         error = RequestTimeoutError(
-            f"{what}: the controllers did not confirm it in time, so it may have happened or not: "
-            f"read it again, or look at `pegel cluster health` ({(message or '').rstrip('.')})"
+            f"{what}: the controllers did not confirm it in time, so it may or may not have taken "
+            "effect: read it again, or look at `pegel cluster health` "
+            f"({(message or '').rstrip('.')})"
         )
     else:
         error = broker_error(code, what, message)

@@ -242,7 +242,7 @@ class Sessions:
         for ttl_ms in unused[: max(0, len(self._open) - _UNUSED_MAX + 1)]:
             session = self._open.pop(ttl_ms)
             if not session.is_over:
-                session.end("it was not used any more")
+                session.end("it was no longer in use")
                 task = asyncio.create_task(self._end(session), name="close a session")
                 self._closing.add(task)
                 task.add_done_callback(self._closing.discard)

@@ -257,6 +257,6 @@ class State:
 
 def _went_back(revision: int, seen: int) -> OffsetOutOfRangeError:
     return OffsetOutOfRangeError(
-        f"shared state is at revision {revision}, but this watch has got to {seen}: the cluster "
-        "was restored or replaced. Read the entries again, and watch from their revision"
+        f"shared state is at revision {revision}, but this watch has already reached {seen}: the "
+        "cluster was restored or replaced. Read the entries again, and watch from their revision"
     )

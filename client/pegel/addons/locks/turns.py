@@ -90,8 +90,8 @@ class Contender:
                 and not block.ownership.is_released
             ):
                 raise LockError(
-                    f"this {'thread' if thread else 'task'} is the owner of {contest} already, and "
-                    "would wait for itself: pass on what the outer `with` has returned"
+                    f"this {'thread' if thread else 'task'} already holds {contest}, and would "
+                    "deadlock: reuse the object that the outer `with` returned"
                 )
         ownership = await self.take(contest)
         self._blocks.append(_Block(contest, owner, ownership))
@@ -189,7 +189,9 @@ class Contender:
                 if not error.retriable:
                     raise
                 _log.info(
-                    "%s: waiting, although nobody can say whose turn it is: %s", contest, error
+                    "%s: still waiting, but cannot find out who is next in the queue: %s",
+                    contest,
+                    error,
                 )
         return None if session.is_over else current
 
@@ -221,7 +223,7 @@ class Contender:
         try:
             await self.requests.transact(request, str(contest))
         except PegelError as error:
-            _log.debug("%s: cannot record since when it has this owner: %s", contest, error)
+            _log.debug("%s: cannot record when it was acquired: %s", contest, error)
 
     # -- leaving
 

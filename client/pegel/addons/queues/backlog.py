@@ -53,6 +53,6 @@ async def first_positions(
         led = [tp for tp in sorted(partitions) if cluster.metadata.view.leader(*tp) is not None]
         found = await list_offsets(cluster, dict.fromkeys(led, timestamp), timeout=timeout)
     except BrokerError as error:  # for example, this user may not read the group's configs
-        _log.info("it is not known where share group %r will begin: %s", group, error)
+        _log.info("cannot determine the start offsets of share group %r: %s", group, error)
         return {}
     return {tp: GroupPosition(one.offset, None) for tp, one in found.items() if one.offset >= 0}

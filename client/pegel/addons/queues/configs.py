@@ -86,8 +86,8 @@ async def attempts_within_limit(
     except BrokerError as error:
         if wanted is not None and wanted > _ATTEMPTS:
             _log.warning(
-                "share group %r: attempts=%d may be too much, and failed jobs may miss the "
-                "dead letters: %s",
+                "share group %r: attempts=%d may be too high, so failed jobs may not reach the "
+                "dead-letter topic: %s",
                 group,
                 wanted,
                 error,
@@ -98,8 +98,8 @@ async def attempts_within_limit(
     most = max(1, int(told) - 1)
     if wanted is not None and wanted > most:
         _log.warning(
-            "share group %r: attempts=%d is lowered to %d, as brokers give a job up after %d "
-            "deliveries, and it would miss the dead letters. %s",
+            "share group %r: attempts=%d is lowered to %d, because brokers give up on a job after "
+            "%d deliveries, and it would not reach the dead-letter topic. %s",
             group,
             wanted,
             most,

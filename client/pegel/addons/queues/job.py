@@ -88,7 +88,7 @@ class Job(Generic[V]):
             self.outcome = outcome
         elif outcome is not self.outcome:
             _log.error(
-                "%s() comes too late for the job %s, and has no effect: the worker has gone on, "
+                "%s() comes too late for the job %s, and has no effect: the worker has moved on, "
                 "and told the broker to %s it. Do not hand jobs to other tasks or threads; "
                 "client.work(…, concurrency=8) runs several at a time",
                 outcome.name.lower(),

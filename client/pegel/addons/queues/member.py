@@ -68,7 +68,7 @@ class ShareMember:
                 pause = await self._heartbeat()
             except PegelError as error:
                 if error.retriable:
-                    _log.info("no heartbeat of share group %r: %s", self.group, error)
+                    _log.info("a heartbeat for share group %r failed: %s", self.group, error)
                     pause = self._cluster.options.retry_backoff_max
                 else:
                     self.failure = error
@@ -160,5 +160,7 @@ def _error(group: str, code: ErrorCode, message: str | None) -> PegelError:
             "or Apache Kafka 4.2 with the feature share.version"
         )
     if code is ErrorCode.GROUP_ID_NOT_FOUND:
-        message = "it exists, but as a consumer group: choose another name for the queue's workers"
+        message = (
+            "a consumer group already has this name: choose another name for the queue's workers"
+        )
     return broker_error(code, f"share group {group!r}", message, needs="read")

@@ -29,7 +29,7 @@ _INTERCEPTED = (
     "the loop ended before it got the job, perhaps by an exception in map() or the like; loop over "
     "the queue itself, or use client.work"
 )
-_STILL_IN_BODY = "the loop that got it has not come back for the next job"
+_STILL_IN_BODY = "the loop that received it never asked for the next job"
 _NOT_CLOSED = "the queue was not closed; use it in a `with` block"
 
 
@@ -94,7 +94,9 @@ class Queue:
         if self._closing is not None:
             raise ClosedError("the queue is closed")
         if self._is_reading:
-            raise ConcurrentReadError("each worker needs a queue of its own")
+            raise ConcurrentReadError(
+                "another loop is already reading this queue: each worker needs a queue of its own"
+            )
         self._event_loop = asyncio.get_running_loop()
         self._is_reading = True
         try:
@@ -213,7 +215,9 @@ class Queue:
         try:
             await self._finish(doubt, error)
         except PegelError as failure:
-            _log.warning("a job stays in the queue, as it has no dead letter: %s", failure)
+            _log.warning(
+                "a job stays in the queue, because its dead letter was not written: %s", failure
+            )
             raise
         finally:
             missing = await self._supply.close(is_stopped=is_stopped)

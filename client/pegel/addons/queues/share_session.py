@@ -138,7 +138,7 @@ class ShareSession:
         except PegelError as error:
             if not error.retriable:
                 raise
-            _log.info("no jobs from %s: %s", self.node, error)
+            _log.info("cannot fetch jobs from %s: %s", self.node, error)
             jobs, is_stale = [], True
         if is_stale:
             self._cluster.metadata.request_refresh()
@@ -248,14 +248,17 @@ class ShareSession:
             except UnsupportedVersionError:
                 self._renews = False
                 _log.warning(
-                    "%s cannot renew locks: work on a job ends in time or is repeated", self.node
+                    "%s cannot renew locks: a job that outlasts its lock is delivered again",
+                    self.node,
                 )
                 return
         for topic in () if response is None else response.responses:
             for data in topic.partitions:
                 if data.error_code:  # another broker leads, or a lock has run out
                     self._refusals[topic.topic_id, data.partition_index] += 1
-                    _log.info("%s renews no locks: %s", self.node, error_name(data.error_code))
+                    _log.info(
+                        "%s refused to renew locks: %s", self.node, error_name(data.error_code)
+                    )
 
     # -- requests
 
@@ -327,7 +330,7 @@ class ShareSession:
                 broker_error(
                     error,
                     what,
-                    "work came too late to count, and may be done again by somebody else",
+                    "jobs were acknowledged too late, and may be delivered to another worker",
                 ),
             )
 

@@ -51,7 +51,7 @@ async def begin_with_oldest(
     except BrokerError as error:
         if error.retriable:
             raise
-        _log.info("%s of share group %r stays as it is: %s", _RESET, group, error)
+        _log.info("%s of share group %r was not changed: %s", _RESET, group, error)
         await _set_missing_offsets(admin, cluster, group, partitions)
         return
     if chosen in ([], [_EARLIEST]):  # another worker may have set it a moment ago
@@ -99,7 +99,7 @@ async def warn_of_skipped_jobs(
         try:
             lags = await admin.group_lag(group)
         except PegelError as error:
-            _log.info("it is not known where share group %r has begun: %s", group, error)
+            _log.info("cannot determine where share group %r started: %s", group, error)
             continue
         begun = [lag for lag in lags if (lag.topic, lag.partition) in partitions and lag.committed]
         if len(begun) == len(partitions):

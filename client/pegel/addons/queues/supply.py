@@ -221,7 +221,7 @@ class JobSupply:
             if len(found) < len(unknown) and await begins_at_the_end(self._cluster, group, _BEGIN):
                 begun = set(found)
         except PegelError as error:
-            _log.info("it is not known whether share group %r is new: %s", group, error)
+            _log.info("cannot determine whether share group %r is new: %s", group, error)
         if self._is_closed:
             return
         self._begun |= {place for tp, (_, place) in unknown.items() if tp in begun}
@@ -344,7 +344,11 @@ class JobSupply:
             async with asyncio.timeout(timeout):
                 await session.end()
         except (PegelError, TimeoutError) as error:
-            _log.info("%s did not get the outcomes of its jobs: %s", session.node, in_words(error))
+            _log.info(
+                "%s did not receive the acknowledgements of its jobs: %s",
+                session.node,
+                in_words(error),
+            )
 
     async def _end_tasks(self, wait: ClosingWait) -> None:
         """Requests are about to be answered: jobs that they bring are given back.

@@ -48,7 +48,8 @@ _WARN_AGAIN = 60.0
 # Maximum number of calls that may keep running after their timeouts.
 STUCK_MAX = 100
 _STILL_RUNNING = (
-    "TimeoutError: a call has exceeded its timeout and has not returned, so no other was made"
+    "TimeoutError: an earlier call has exceeded its timeout and has not returned, so the job was "
+    "not started again"
 )
 _LOOP_ENDED = "the worker's event loop was shut down during the call, as by sys.exit() in a task"
 
@@ -236,7 +237,7 @@ class Worker:
         self._supply.forget_lost()
         if self._ledger.is_full and self._now() >= self._warned_at + _WARN_AGAIN:
             self._warned_at = self._now()
-            _log.warning("so many jobs wait for another attempt that no new ones are fetched")
+            _log.warning("too many jobs are waiting for a retry, so no new ones are fetched")
 
     def _take_step(self, step: Step, work: _Work) -> None:
         match step:
@@ -377,9 +378,9 @@ class Worker:
             return
         has_succeeded = not call.cancelled() and call.result() is None
         if self._ledger.on_overdue_ended(work, has_succeeded=has_succeeded):
-            _log.info("the job %s is done after all, later than its timeout", origin)
+            _log.info("the job %s has finished, although it had timed out", origin)
             self._accept(work)
         elif work.stage is Stage.PAUSED:
             self._supply.pause(work.held)
         elif has_succeeded and work.stage in (Stage.GIVING_UP, Stage.REJECTED):
-            _log.warning("the job %s is done after all, but was given up already", origin)
+            _log.warning("the job %s has finished, but had already been given up", origin)

@@ -47,7 +47,7 @@ class Defaults:
         self._left -= 1
         if self._left < 0:
             raise DefaultsTooLargeError(
-                f"the defaults stand for more than {DEFAULT_VALUES_MAX:,} values. Shorten them"
+                f"the defaults expand to more than {DEFAULT_VALUES_MAX:,} values. Shorten them"
             )
         if isinstance(part, list):
             values = (self._value(branch, default) for branch in part)

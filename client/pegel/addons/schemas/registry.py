@@ -248,7 +248,7 @@ class Registry:
                     f"the schema registry refuses the schema: {_reason(error)}"
                 ) from None
             kind = SilentRegistryError if error.status in {0, *_BUSY} else SchemaRegistryError
-            raise kind(f"the schema registry did not return it: {error}") from None
+            raise kind(f"the schema registry did not return the schema: {error}") from None
         except (ValueError, RecursionError):
             return None
 
@@ -262,7 +262,7 @@ class Registry:
                 if error.status not in _BUSY or not pauses:
                     raise
             give_way(pauses.pop(0))
-        raise SilentRegistryError("the schema registry takes too long to answer")
+        raise SilentRegistryError("the request to the schema registry timed out")
 
 
 def _reason(error: WebError) -> str:

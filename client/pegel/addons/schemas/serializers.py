@@ -272,7 +272,7 @@ def _framed(data: bytes) -> Framed:
     found = split(data)
     if found is None:
         raise ValueError(
-            "it has no id of a schema, neither at its start nor in a header: it was written "
-            "without a schema registry"
+            "it has no schema id, neither at its start nor in a header: it was written without a "
+            "schema registry"
         )
     return found

@@ -137,11 +137,11 @@ def _decode_old(
     end = 0
     for at, inner in iter_stored(inside):
         if inner.magic != header.magic or inner.attributes & _CODEC:
-            raise corrupt("a compressed message holds messages of another kind")
+            raise corrupt("a compressed message contains messages of a different format")
         _add(columns, inner.base_offset, *_message(inside, at, inner))
         end = at + inner.size
     if not columns.offsets or end != len(inside):
-        raise corrupt("a compressed message does not divide into messages")
+        raise corrupt("a compressed message cannot be split into messages")
     if header.magic:
         _make_absolute(columns.offsets, header.base_offset)
         if header.attributes & _LOG_APPEND_TIME:
@@ -194,7 +194,9 @@ def _message(
     except struct.error:
         at = -1
     if at != len(message):
-        raise corrupt(f"the message at offset {header.base_offset} and its lengths differ")
+        raise corrupt(
+            f"the length fields of the message at offset {header.base_offset} do not match its size"
+        )
     return time, key, value
 
 

@@ -96,7 +96,7 @@ def _polls_too_late(case: Evidence) -> Iterator[str]:
             if goes_on:
                 yield (
                     f"{event.client} did not call poll() for {span(member.poll_interval)} "
-                    f"(max.poll.interval.ms), so {event.group} gave its partitions away, and what "
+                    f"(max.poll.interval.ms), so {event.group} reassigned its partitions, and what "
                     "it had not committed was read again: raise that setting, or work less between "
                     "two polls"
                 )
@@ -120,9 +120,10 @@ def _is_silent(case: Evidence) -> Iterator[str]:
             for one in silent.values():
                 yield (
                     f"{one.client} sent no heartbeat for {span(one.seconds)}, longer than "
-                    f"session.timeout.ms ({span(one.limit)}), so {one.group} gave its partitions "
-                    "away, and what it had not committed was read again: something blocks the "
-                    "client's event loop. Run long work in a thread, as with asyncio.to_thread()"
+                    f"session.timeout.ms ({span(one.limit)}), so {one.group} reassigned its "
+                    "partitions, and what it had not committed was read again: something blocks "
+                    "the client's event loop. Run long work in a thread, as with "
+                    "asyncio.to_thread()"
                 )
             silent.clear()
 
@@ -153,7 +154,7 @@ def _commits_outside(case: Evidence) -> Iterator[str]:
     if made and commit is not None and not inside:
         yield (
             f"{commit.group} committed its offsets outside of the transaction: one can happen "
-            "without the other, and records are then lost or made twice. Use "
+            "without the other, and records are then lost or duplicated. Use "
             "send_offsets_to_transaction()"
         )
 
@@ -170,7 +171,7 @@ def _is_not_fenced(case: Evidence) -> Iterator[str]:
             yield (
                 f"{event.client} committed offsets of {event.group} in its transactions without "
                 "saying which member it is: after a rebalance no broker can tell that the "
-                "partition is another's by now, and records are handled twice. Pass the "
+                "partition now belongs to another member, and records are handled twice. Pass the "
                 "consumer's group metadata to send_offsets_to_transaction()"
             )
             return
@@ -292,7 +293,7 @@ def _sent_anew(case: Evidence) -> Iterator[str]:
             yield (
                 f"{_named(send.place)}: {shown(record.value)} was sent again after "
                 f"{span(again - made)}, before its first write was answered: to Kafka that is "
-                "another record. Wait for the answer, it comes within delivery.timeout.ms"
+                "another record. Wait for the result, which comes within delivery.timeout.ms"
             )
 
 
@@ -307,7 +308,7 @@ def _never_written(case: Evidence) -> Iterator[str]:
     for topic in sorted(case.history.asked_for - written - read - filled):
         yield (
             f"{topic}: nothing was ever written there; a producer that ends without flush() loses "
-            "what it has"
+            "its buffered records"
         )
 
 
@@ -329,7 +330,8 @@ def _stuck(case: Evidence) -> Iterator[str]:
         if same == _STUCK:
             yield (
                 f"the program ends each time that it reads {now[0]} at {now[1]}: nothing after "
-                "that record is ever read. Put what cannot be handled aside, and commit it"
+                "that record is ever read. Set aside records that cannot be handled, and commit "
+                "past them"
             )
 
 
@@ -371,9 +373,9 @@ def _commits_late(case: Evidence) -> Iterator[str]:
         if not one.owner:
             commit = one.commit
             yield (
-                f"{_named(commit.place)}: the offset of {commit.group} went back from "
-                f"{one.before} to {commit.offset}: {commit.client} committed an older offset after "
-                "a newer one, and what lies between is read again"
+                f"{_named(commit.place)}: the offset of {commit.group} went back from {one.before} "
+                f"to {commit.offset}: {commit.client} committed an older offset after a newer one, "
+                "and the records in between are read again"
             )
 
 
@@ -389,8 +391,8 @@ def _commits_the_last(case: Evidence) -> Iterator[str]:
     for commit in last.values():
         if commit.offset == read.get(commit.place, -1):
             yield (
-                f"{commit.group} committed offset {commit.offset} of {_named(commit.place)}, that "
-                "of the last record that it has read: that one is read again after each start. "
+                f"{commit.group} committed offset {commit.offset} of {_named(commit.place)}, the "
+                "offset of the last record read, so that record is read again after each start. "
                 f"Commit the next one, {commit.offset + 1}"
             )
 

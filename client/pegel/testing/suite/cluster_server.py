@@ -92,7 +92,7 @@ def _brokers(version: str, count: int, data: Path, settings: Mapping[str, str]) 
     for entry in entry_points(group="pegel.testing.clusters", name="kafka"):
         found: Brokers = entry.load()(version, count, settings)
         return found
-    raise ClusterError("this installation of Pegel cannot start Apache Kafka; install it anew")
+    raise ClusterError("this installation of Pegel cannot start Apache Kafka; reinstall it")
 
 
 @dataclass(eq=False, slots=True)

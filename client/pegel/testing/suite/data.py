@@ -61,7 +61,7 @@ def _of_rows(name: str, text: str, key: str) -> Columns:
         raise ValueError(f"{name}: {error}") from None
     if key and key not in columns:
         there = (
-            f"no column {key!r}, but {', '.join(columns)}" if columns else "no header: it is empty"
+            f"no column {key!r}, only {', '.join(columns)}" if columns else "no header: it is empty"
         )
         raise ValueError(f"{name} has {there}")
     keys: list[bytes | None] = []

@@ -135,7 +135,7 @@ class Deliveries:
                 continue
             alone = send.tries[-1].acks != -1
             acks = "by its leader alone (acks=1) " if alone else ""
-            why = self._since(send.tries[-1].at) or "nothing that this test did"
+            why = self._since(send.tries[-1].at) or "not caused by this test"
             advice = ": acks=all waits for the others" if alone else ""
             text = f"{value} was acknowledged {acks}at {send.offset} and is gone ({why}){advice}"
             found.append(_finding(send, text))
@@ -262,8 +262,8 @@ class Deliveries:
             if len(send.tries) > 1 and (first.offset or 0) < send.offset:
                 text = (
                     f"{shown(send.record.value)} is behind {shown(first.record.value)}, which was "
-                    f"sent later: it was tried again ({send.why_again}) while others were on their "
-                    "way: enable.idempotence=true keeps the order"
+                    f"sent later: it was tried again ({send.why_again}) while others were in "
+                    "flight: enable.idempotence=true keeps the order"
                 )
                 found.append(_finding(send, text))
                 continue

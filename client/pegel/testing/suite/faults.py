@@ -411,7 +411,7 @@ class Faults:
             except BaseException as error:  # nobody would see it in another thread
                 rule.met -= 1
                 rule.trouble = str(error)
-                self._on_note(f"what was to happen during {request} did not: {error}", False)
+                self._on_note(f"the action planned during {request} failed: {error}", False)
 
         action = RequestAction.AFTER if done else RequestAction.CALL
         rule = Rule(api_named(request), action, times, call=act, after=after, fits=fits)
@@ -508,9 +508,7 @@ class Faults:
         for rule in rules:
             self._rule(rule)
         if group:
-            self._on_note(
-                f"group {group} shares out its partitions anew", True, Occasion.REBALANCE_ASKED
-            )
+            self._on_note(f"group {group} rebalances", True, Occasion.REBALANCE_ASKED)
         return rules
 
     def expire_session(self, group: str) -> Fault:
@@ -522,12 +520,12 @@ class Faults:
         self._run(self._expect(group))
         if not self.expel(group):
             self._warn_of_no_members("expire_session", group)
-        return Fault(f"the sessions of {group} are over")
+        return Fault(f"the sessions of {group} have expired")
 
     def expel(self, group: str) -> int:
         """Like ``expire_session``, for a group that exists; returns how many members there were."""
         count = self._run(expel(self.session.client, self.names.prefix + group))
-        self._on_note(f"the sessions of {counted(count, 'member')} of {group} are over", True)
+        self._on_note(f"the sessions of {counted(count, 'member')} of {group} have expired", True)
         return count
 
     def expire_locks(self, group: str) -> Fault:

@@ -88,7 +88,7 @@ class Tests:
     def _found(self, test: str) -> tuple[Session, Kafka, list[Fault]]:
         found = self._running.get(test)
         if found is None:
-            raise CallError(f"no test {test} is under way")
+            raise CallError(f"no test {test} is running")
         return found
 
 
@@ -104,7 +104,7 @@ class _Handler(BaseHTTPRequestHandler):
         except (CallError, FaultUnavailableError, ValueError, TypeError, AttributeError) as error:
             status, found = HTTPStatus.BAD_REQUEST, {"error": str(error)}
         except (PegelError, SharedClusterError, TimeoutError) as error:
-            text = str(error) or "it took too long"
+            text = str(error) or "the call timed out"
             status, found = HTTPStatus.INTERNAL_SERVER_ERROR, {"error": text}
         body = json.dumps(found).encode()
         self.send_response(status)
@@ -119,7 +119,7 @@ class _Handler(BaseHTTPRequestHandler):
         size = int(self.headers.get("Content-Length") or 0)
         if not 0 <= size <= _BODY_MAX:
             self.close_connection = True
-            raise CallError(f"{size} bytes are too many")
+            raise CallError(f"the body is too large: {size} bytes")
         body = self.rfile.read(size)
         if self.headers.get("Origin"):  # web pages in a browser must not use this
             raise CallError("not for browsers")

@@ -133,10 +133,10 @@ class Jobs:
             Problem(
                 job.place,
                 value,
-                f"{shown(value)} at {job.offset} is not done, and no worker of {job.group} gets it "
-                f"any more: it was delivered {counted(self._deliveries[job], 'time')} "
+                f"{shown(value)} at {job.offset} is not done, and no worker of {job.group} gets "
+                f"it any more: it was delivered {counted(self._deliveries[job], 'time')} "
                 "(share.delivery.count.limit), and each time given back, or its worker died. "
-                "Reject what cannot be done, and put it aside",
+                "Reject jobs that cannot be done, and set them aside",
             )
             for job, value in self._passed()
             if self._deliveries[job] and job not in self._ended
@@ -265,7 +265,7 @@ def worked_too_long(events: Sequence[Event]) -> Iterator[str]:
             elif event.error is _LATE and took >= begun.lock_seconds > 0:
                 yield (
                     f"{event.client} worked on the job at {event.first} of {_named(event.place)} "
-                    f"for {span(took)}, and its lock had run out after {span(begun.lock_seconds)} "
+                    f"for {span(took)}, and its lock had expired after {span(begun.lock_seconds)} "
                     "(share.record.lock.duration.ms): another worker does it again. Renew the lock "
                     "while the work lasts"
                 )
@@ -279,9 +279,9 @@ def never_accepts(events: Sequence[Event]) -> Iterator[str]:
     for event in events:
         if isinstance(event, Acquire) and event.group not in done:
             yield (
-                f"{event.client} got jobs of {_named(event.place)} and never said what became of "
-                "them: they are delivered again until their limit is reached. Acknowledge each one "
-                "when it is done"
+                f"{event.client} got jobs of {_named(event.place)} and never acknowledged them: "
+                "they are delivered again until their limit is reached. Acknowledge each one when "
+                "it is done"
             )
             return
 

@@ -539,7 +539,7 @@ class Kafka(ClientSettings, Faults):
             cause = found.cause
             return cause, "\n".join(filter(None, [cause, run, str(found)]))
         except Exception as why:
-            return "", f"there is no time line: {why or type(why).__name__}"
+            return "", f"there is no timeline: {why or type(why).__name__}"
 
     async def _look(self) -> tuple[History, dict[Place, Log]]:
         """The history and the logs, read in the thread that writes the history."""

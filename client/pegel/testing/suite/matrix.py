@@ -97,39 +97,39 @@ def _repeat(faults: Faults, after: int) -> None:
 
 HURTS = {
     "write-refused": MatrixFault(
-        "a write is refused for the moment, while others may be on their way",
+        "a write is refused with a retriable error, while others may be in flight",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.fail("Produce", "NOT_ENOUGH_REPLICAS", after=after),
     ),
     "write-failed": MatrixFault(
-        "a write fails for good",
+        "a write fails permanently",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.fail("Produce", "INVALID_RECORD", after=after),
     ),
     "answer-lost": MatrixFault(
-        "a write is done, and its answer never comes",
+        "a write succeeds, but its response is lost",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.lose_answer("Produce", after=after),
     ),
     "answer-late": MatrixFault(
-        "a write is done, and its answer takes three seconds",
+        "a write succeeds, but its response takes three seconds",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.delay("Produce", 3.0, after=after),
     ),
     "leader-killed": MatrixFault(
-        "the broker that leads is killed while a write is on its way",
+        "the leader is killed while a write is in flight",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.when("Produce", _kill(faults), after=after),
         breaks=True,
     ),
     "leader-cut-off": MatrixFault(
-        "for five seconds the broker that leads reaches no other one, while a write is on its way",
+        "the leader is cut off from the other brokers for five seconds, while a write is in flight",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.when("Produce", _cut_off(faults), after=after),
         breaks=True,
     ),
     "disk-full": MatrixFault(
-        "the disk of the broker that leads is full when a write arrives",
+        "the leader's disk is full when a write arrives",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.when(
             "Produce", lambda moment: faults.at(moment.host, moment.port).fill_disk(), after=after
@@ -137,7 +137,7 @@ HURTS = {
         breaks=True,
     ),
     "disk-hangs": MatrixFault(
-        "the disk of the broker that leads answers nothing from a write on",
+        "the leader's disk hangs when a write arrives",
         [ApiKey.PRODUCE],
         lambda faults, after: faults.when(
             "Produce", lambda moment: faults.at(moment.host, moment.port).hang_disk(), after=after
@@ -145,7 +145,7 @@ HURTS = {
         breaks=True,
     ),
     "reader-cut-off": MatrixFault(
-        "the broker that is read from is killed while it is asked for more",
+        "the broker is killed during a fetch",
         [ApiKey.FETCH, ApiKey.SHARE_FETCH],
         lambda faults, after: [
             faults.when(request, _kill(faults), after=after) for request in ("Fetch", "ShareFetch")
@@ -153,7 +153,7 @@ HURTS = {
         breaks=True,
     ),
     "coordinator-moves": MatrixFault(
-        "another broker coordinates the group when it commits",
+        "the group's coordinator moves when the group commits",
         [ApiKey.OFFSET_COMMIT, ApiKey.TXN_OFFSET_COMMIT, ApiKey.SHARE_GROUP_HEARTBEAT],
         lambda faults, after: [
             faults.fail(request, "NOT_COORDINATOR", after=after)
@@ -161,12 +161,12 @@ HURTS = {
         ],
     ),
     "duplicate-delivery": MatrixFault(
-        "between processing and commit the group gives up its member: the records come again",
+        "the member's session expires between processing and commit: the records are read again",
         [ApiKey.OFFSET_COMMIT, ApiKey.TXN_OFFSET_COMMIT, ApiKey.SHARE_FETCH],
         _repeat,
     ),
     "rebalance": MatrixFault(
-        "the group shares out its partitions anew while its members have records in hand",
+        "the group rebalances while its members are processing records",
         [ApiKey.JOIN_GROUP, ApiKey.SHARE_GROUP_HEARTBEAT],
         lambda faults, after: faults.begin_rebalance("", faults.has_read, after=after),
         skips=[ApiKey.HEARTBEAT, ApiKey.CONSUMER_GROUP_HEARTBEAT, ApiKey.SHARE_GROUP_HEARTBEAT],
@@ -226,5 +226,5 @@ def within(name: str, seed: int, asked: Mapping[int, int]) -> int:
 def told(name: str, seed: int) -> str:
     """A sentence that describes the run."""
     if name == CALM:
-        return "In calm: nothing was broken."
+        return "calm: no fault was injected."
     return f"{name}: {HURTS[name].text} (the {ordinal(seed + 1)} of its kind)."

@@ -128,7 +128,7 @@ class Names:
         if kind == "resource" and part.resource_type not in {_TOPIC, _GROUP}:
             if part.resource_type == _BROKER and api_key in _READS_SETTINGS:
                 return value
-            raise RefusedError(f"settings of other things than topics and groups: {_EVERYBODYS}")
+            raise RefusedError(f"settings of resources other than topics and groups: {_EVERYBODYS}")
         return value if kind in {"host", "text"} else self.prefix + value
 
     def _pattern(self, pattern: str) -> str:

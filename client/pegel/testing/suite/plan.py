@@ -18,11 +18,11 @@ class RequestAction(Enum):
 
     FAIL = "fails"  # not executed, and the client gets an error
     LATE = "is answered late"  # executed immediately
-    LOSE = "is done, and its answer lost with the connection"
+    LOSE = "succeeds, but its response is lost with the connection"
     CALL = "is held while something else happens"
-    AFTER = "is done, and something else happens before its answer"
+    AFTER = "succeeds, and something else happens before its response"
     CONTROL = "is answered by the test"
-    LATE_JOBS = "comes too late: the locks of its jobs have run out"
+    LATE_JOBS = "comes too late: the locks of its jobs have expired"
 
 
 class RequestInTransit(NamedTuple):

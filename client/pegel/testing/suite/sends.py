@@ -54,7 +54,7 @@ class Send:
         failed = next((one for one in self.tries if one.error or not one.heard), None)
         if failed is None:
             return "its write had succeeded"
-        return failed.error.name if failed.error else "the answer to its write never came"
+        return failed.error.name if failed.error else "the response to its write never came"
 
     @property
     def connections(self) -> set[int]:

@@ -258,7 +258,10 @@ class Session:
     def need_own(self) -> None:
         """Skip the test if the cluster is not ours to break."""
         if self._membership is None:
-            self._skip("only Pegel's own brokers can be broken, and --kafka-bootstrap names others")
+            self._skip(
+                "only Pegel's own brokers can be broken, and --kafka-bootstrap names another "
+                "cluster"
+            )
 
     def break_node(
         self, view: Proxy, action: str, node_id: Callable[[], int], more: Sequence[object] = ()

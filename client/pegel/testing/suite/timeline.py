@@ -49,7 +49,7 @@ def lines(history: History) -> list[str]:
         middle = [f"           … {counted(left_out, 'more event')} …"]
         found = found[:_FIRST_LINES] + middle + found[-_LAST_LINES:]
     if history.is_cut_short:
-        found.append("           … there was more than is noted here …")
+        found.append("           … more events are left out …")
     return found
 
 
@@ -136,5 +136,5 @@ def _written(event: Write) -> str:
     if event.error is not None:
         return f"{event.client} wrote {what} to {where}: {event.error.name}"
     at = "" if event.offset is None else f" at {event.offset}"
-    unheard = "" if event.heard else ", and did not hear of it"
+    unheard = "" if event.heard else ", but got no response"
     return f"{event.client} wrote {what} to {where}{at}{unheard}"

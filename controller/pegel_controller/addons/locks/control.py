@@ -173,7 +173,7 @@ class StateControl:
                 text = f"The name of a session can have at most {limits.name_max:,} bytes."
                 raise StateError(ErrorCode.INVALID_REQUEST, text)
             if session_id < 0 or state.sessions.get(session_id) is not None:
-                text = f"There is a session {session_id} already, or it is below 0."
+                text = f"Session {session_id} already exists, or its id is negative."
                 raise StateError(ErrorCode.INVALID_REQUEST, text)
             if len(state.sessions) >= limits.sessions_max:
                 text = f"The cluster can have at most {limits.sessions_max:,} sessions."

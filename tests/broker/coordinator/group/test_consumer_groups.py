@@ -208,7 +208,7 @@ def test_an_invalid_regex_is_rejected_and_changes_nothing() -> None:
             "an empty list of owned partitions",
         ),
         ({"subscribed_topic_names": None}, ErrorCode.INVALID_REQUEST, "must name its topics"),
-        ({"member_epoch": -3}, ErrorCode.INVALID_REQUEST, "No member can have this epoch."),
+        ({"member_epoch": -3}, ErrorCode.INVALID_REQUEST, "The member epoch is invalid."),
         ({"member_epoch": -2}, ErrorCode.INVALID_REQUEST, "must give its instance id"),
         ({"server_assignor": "x"}, ErrorCode.UNSUPPORTED_ASSIGNOR, "There is no assignor x"),
         ({"member_epoch": 1}, ErrorCode.GROUP_ID_NOT_FOUND, "Consumer group group not found."),

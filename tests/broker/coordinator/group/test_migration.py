@@ -185,7 +185,7 @@ def test_a_group_with_a_custom_assignor_is_not_upgraded() -> None:
     cluster.sync(joined, {joined.member_id: every})
     refused = cluster.join_with("new")
     assert refused.error_code == ErrorCode.GROUP_ID_NOT_FOUND
-    assert "passes data of its own" in refused.error_message
+    assert "sends custom user data" in refused.error_message
     assert cluster.heartbeat(joined.member_id, joined.generation_id) is ErrorCode.NONE
 
 

@@ -138,7 +138,7 @@ async def test_permissions_of_visitors() -> None:
         head, told = await ask(node, "/page/api/explain?topic=t&partition=0")
         assert "broker 1 leads t-0" in json.loads(told)["why"]
         for path, words in {
-            "/page/api/explain?topic=t&partition=x": "no number",
+            "/page/api/explain?topic=t&partition=x": "not a number",
             "/page/api/explain?topic=t": "missing",
             "/page/api/explain?topic=none&partition=0": "no topic",
             f"/page/api/explain?topic=t&partition={2**31}": "from 0 to",
@@ -169,7 +169,7 @@ async def test_a_node_without_known_brokers_shows_no_other_cluster(
         monkeypatch.setattr("pegel_broker.addons.page.routes._image", lambda _: MetadataImage())
         head, told = await ask(node, "/page/api/health")
         assert " 502" in head
-        assert "yet to hear of a broker" in json.loads(told)["error"]
+        assert "does not know any broker yet" in json.loads(told)["error"]
 
 
 @pytest.mark.ci

@@ -288,7 +288,7 @@ async def test_changes_have_a_preview() -> None:
                 "executed"
             ]
             refused = await post(node, "grow_topic", topic="t", partitions=5)
-            assert refused["error"] == "t has 5 partitions, and can only get more"
+            assert refused["error"] == "t has 5 partitions, and that number can only be increased"
             await client.admin.set_quota({"producer_byte_rate": 1000.0}, user="alice")
             assert (await get(node, "quotas"))["quotas"][0]["user"] == "alice"
             assert await change("delete_topic", topic="t") == [

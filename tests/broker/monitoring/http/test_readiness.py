@@ -50,7 +50,7 @@ def test_a_controller_with_the_log_and_a_vote_is_ready() -> None:
 
 def test_a_controller_that_lags_or_does_not_vote_is_not_ready() -> None:
     assert _ready(0) == "its controller has not caught up with the metadata log"
-    missing = "its controller has a new directory and no vote yet"
+    missing = "its controller has a new data directory and is not a voter yet"
     assert _ready(7, is_voter=False) == missing
     assert _ready(7, is_voter=False, is_broker=False) == missing
     assert _ready(7, is_broker=False) == ""

@@ -201,7 +201,7 @@ async def test_a_job_fails_before_the_brokers_give_it_up(
         assert command not in caplog.messages[-1]
         cluster.script(ApiKey.DESCRIBE_CONFIGS, ErrorCode.GROUP_AUTHORIZATION_FAILED)
         assert await fail(attempts=5) == RELEASE
-        assert "attempts=5 may be too much" in caplog.messages[-1]
+        assert "attempts=5 may be too high" in caplog.messages[-1]
         assert "describe-configs --group g" in caplog.messages[-1]
         with pytest.warns(UserWarning, match="attempts is ignored without dead_letters"):
             client.queue("t", group="g", attempts=3)

@@ -219,7 +219,7 @@ def test_missing_packages_are_reported_with_the_install_command(
 def test_an_unavailable_registry_is_not_asked_again_for_a_while(registry: SchemaRegistry) -> None:
     registry.is_away = True
     found = read(registry, b"\x00\x00\x00\x00\x01data", b"\x00\x00\x00\x00\x02data")
-    assert all("did not return it" in each.remark for each in found)
+    assert all("did not return the schema" in each.remark for each in found)
     assert len(set(registry.asked)) == 1
 
 

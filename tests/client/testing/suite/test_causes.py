@@ -33,7 +33,7 @@ def ends_without_flush(story: Story) -> None:
     story.want()
 
 
-@first_line("it was sent again (the answer to its write never came) by a producer that is not")
+@first_line("it was sent again (the response to its write never came) by a producer that is not")
 def is_not_idempotent(story: Story) -> None:
     story.write(b"1", heard=False)
     story.write(b"1")
@@ -198,7 +198,7 @@ def commits_what_it_has_not_read(story: Story) -> None:
     story.commit(3)
 
 
-@first_line("billing committed offset 1 of orders-0, that of the last record that it has read")
+@first_line("billing committed offset 1 of orders-0, the offset of the last record read")
 def commits_the_last_in_place_of_the_next(story: Story) -> None:
     story.write(b"1", b"2")
     story.read()
@@ -299,7 +299,7 @@ def begins_a_queue_at_the_end(story: Story) -> None:
 
 
 @first_line(
-    "worker worked on the job at 0 of orders-0 for 41 s, and its lock had run out after 30 s"
+    "worker worked on the job at 0 of orders-0 for 41 s, and its lock had expired after 30 s"
 )
 def works_longer_than_the_lock(story: Story) -> None:
     story.write(b"1")
@@ -308,7 +308,7 @@ def works_longer_than_the_lock(story: Story) -> None:
     story.settle(0, error=ErrorCode.INVALID_RECORD_STATE)
 
 
-@first_line("worker got jobs of orders-0 and never said what became of them")
+@first_line("worker got jobs of orders-0 and never acknowledged them")
 def never_acknowledges(story: Story) -> None:
     story.write(b"1")
     story.get(0)
@@ -347,7 +347,7 @@ def test_a_rebalance_that_the_test_asked_for_is_no_cause_by_itself() -> None:
     story.join()
     story.read()
     story.commit(1)
-    story.fault("group billing shares out its partitions anew", Occasion.REBALANCE_ASKED)
+    story.fault("group billing rebalances", Occasion.REBALANCE_ASKED)
     story.rebalance()
     assert not story.deliveries.cause
     assert "!! possible cause: till lost its partitions in a rebalance" in str(story.deliveries)
@@ -359,7 +359,7 @@ def test_it_comes_before_records_that_were_read_again() -> None:
     story.join()
     story.read()
     story.commit(1)
-    story.fault("group billing shares out its partitions anew", Occasion.REBALANCE_ASKED)
+    story.fault("group billing rebalances", Occasion.REBALANCE_ASKED)
     story.rebalance()
     story.join()
     story.read(1)

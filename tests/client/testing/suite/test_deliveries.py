@@ -39,7 +39,7 @@ def test_what_is_sent_again_is_doubled_and_what_is_equal_is_not() -> None:
     (found,) = story.deliveries.doubled
     assert (found.topic, found.partition, found.value) == ("orders", 0, b"2")
     assert "at 2 and 3" in str(found)
-    assert "the answer to its write never came" in str(found)
+    assert "the response to its write never came" in str(found)
 
 
 def test_a_retry_behind_what_was_sent_later_is_out_of_order() -> None:
@@ -80,7 +80,7 @@ def test_a_refused_write_that_nobody_repeats_is_told() -> None:
     assert first.startswith(
         "orders-0: '1' was not written (MESSAGE_TOO_LARGE), and given up after 1 attempt"
     )
-    assert "'2' was not written (the answer to its write never came)" in second
+    assert "'2' was not written (the response to its write never came)" in second
 
 
 def test_a_group_that_commits_too_much_skips_and_too_little_reads_again() -> None:
@@ -257,4 +257,4 @@ def test_where_there_is_too_much_to_be_noted_offsets_still_are(
     story.commit(49)
     assert not story.deliveries.problems
     assert not story.deliveries.unread
-    assert "there was more than is noted here" in str(story.deliveries)
+    assert "more events are left out" in str(story.deliveries)

@@ -39,7 +39,7 @@ async def test_a_log_with_another_history_is_read_again(tmp_path: Path, has_mark
         del document["marks"], document["marks_sha256"]
         path.write_text(json.dumps(document))
     again, held = await with_history([b"monday", b"wednesday", b"thursday"])
-    assert again == {"t": "it was cut back, and has other records than were backed up"}
+    assert again == {"t": "it was truncated, and its records differ from those in the backup"}
     async with new_cluster() as client:
         store = DirectoryStore(str(tmp_path), create=False)
         await restore(client, store, timeout=TIMEOUT, settings={"retention.ms": "-1"})

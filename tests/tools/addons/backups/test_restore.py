@@ -259,7 +259,7 @@ async def test_a_backup_without_topics(tmp_path: Path) -> None:
         done = await back_up(client, tmp_path / "access", with_topics=False)
         assert (done.moment.topics, done.moment.groups, done.bytes_copied) == ((), {}, 0)
         await back_up(client, tmp_path / "all")
-        with pytest.raises(BackupError, match="use another place"):
+        with pytest.raises(BackupError, match="use another location"):
             await back_up(client, tmp_path / "all", with_topics=False)
     async with new_cluster() as client:
         await restore(client, DirectoryStore(str(tmp_path / "access")), timeout=TIMEOUT)

@@ -213,7 +213,7 @@ def test_what_would_make_the_library_panic_is_refused(bucket: Bucket) -> None:
 
 @pytest.mark.parametrize("place", ["gs://bucket/folder", "s3:/bucket", "https://127.0.0.1/bucket"])
 def test_a_url_does_not_become_a_directory(place: str) -> None:
-    with pytest.raises(BackupError, match="is no place for a backup"):
+    with pytest.raises(BackupError, match="is not a valid backup location"):
         open_store(place)
 
 

@@ -95,7 +95,7 @@ def test_committed_records_come_back_at_their_offsets(tmp_path: Path) -> None:
         "orders-0": {},
         "orders-1": {5: b"a", 6: b"b", 8: b"c", 20: b"d"},
     }
-    assert "a backup in this place already" in _salvage(tmp_path, log.parent).output
+    assert "this location already has a backup" in _salvage(tmp_path, log.parent).output
 
 
 def test_the_replica_that_would_be_elected_is_taken(tmp_path: Path) -> None:

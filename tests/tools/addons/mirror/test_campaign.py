@@ -57,7 +57,7 @@ def test_a_restored_source_that_has_grown_past_its_old_end_is_copied_without_a_g
             await topic.write()
         async with world.a.client() as a, world.b.client() as b:
             verdict = await Inspection(world.route, a, b, world.clock).status()
-        assert "the source was cut back" in verdict.differences[0]
+        assert "the source was truncated" in verdict.differences[0]
         await topic.let_copy()
         new = [record.value for record in (await read_topic(world.a, "t"))[0][before:]]
         assert len(new) > len(had) - before > 0

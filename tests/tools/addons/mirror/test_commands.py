@@ -120,7 +120,7 @@ def test_a_route_with_the_rights_of_the_manual(tmp_path: Path) -> None:
     [
         ("run localhost:1 localhost:2", "give two sites with names"),
         ("run a=localhost:1 a=localhost:2", "two sites with different names"),
-        ("run a=localhost:1 b=localhost:2 --same-names --both-ways", "would go round"),
+        ("run a=localhost:1 b=localhost:2 --same-names --both-ways", "would be copied in a loop"),
         ("run a=localhost:1 b=localhost:2 --to-user alice", "site b: a login needs both"),
         ("run a=localhost:1 b=localhost:2 --from-tls-ca missing.pem", "site a: .*missing.pem"),
         ("run --routes mirror.toml --topic t", "put topics into the file"),

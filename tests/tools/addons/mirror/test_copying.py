@@ -332,7 +332,7 @@ async def test_lost_positions_do_not_lead_to_a_second_copy(sites: Sites) -> None
 async def test_a_name_belongs_to_one_cluster(sites: Sites) -> None:
     await sites.a.create_topic("t", partitions=1)
     mirror = await sites.copy()
-    with pytest.raises(MirrorError, match="give it another name"):
+    with pytest.raises(MirrorError, match="give the source another name"):
         mirror._check_owner("another cluster")
     sites.addresses["a"] = sites.addresses["b"]
     with pytest.raises(MirrorError, match="a and b are the same cluster"):

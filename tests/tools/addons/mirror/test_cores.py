@@ -40,7 +40,7 @@ def test_copies_and_topics_of_services_are_not_copied() -> None:
 def test_a_truncated_source_begins_a_new_generation_after_the_old_records() -> None:
     position = cut_back(AT_10, Mark.of(batch(6, [b"a"]).header), 0, 50)
     assert (position.cursor, position.end, position.generation) == (Cursor(7), Pair(7, 5), 50)
-    assert "what the source has now from offset 7" in position.incident
+    assert "with the source's offset 7" in position.incident
     assert Position.decode(position.encode()) == position
 
 

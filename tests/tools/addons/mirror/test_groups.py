@@ -100,7 +100,7 @@ async def test_groups_follow_but_offsets_that_others_committed_never_go_back(sit
         await sites.until(lambda: b.admin.group_offsets("g-2"))
     assert (await unread(b, "g-1", "a.t"), await unread(b, "g-2", "a.t")) == ([5], [4, 5])
     assert not await b.admin.group_offsets("other")
-    with pytest.raises(MirrorError, match="it is further in b already"):
+    with pytest.raises(MirrorError, match="its offset is already further ahead in b"):
         await sites.switch(replace(ROUTE, groups=("g-1",)))
 
 

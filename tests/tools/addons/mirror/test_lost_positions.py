@@ -62,7 +62,7 @@ def test_no_record_is_repeated_or_skipped_and_groups_stay_exact(is_compacted, ar
             async with world.b.client() as client:
                 await client.delete_topic(ROUTE.positions_topic)
         said = await alarms(world)
-        assert "a running mirror finds out" in said
+        assert "a running mirror can" in said
         assert "delete" not in said
         await topic.write()
         world.start_mirror()
@@ -145,7 +145,7 @@ def test_a_source_that_was_cut_back_meanwhile_is_not_skipped():
                 await topic.let_copy()
         await topic.let_copy()
         assert (await values(world.b, "a.t"))[0] == had + new
-        assert "the source was cut back" in await alarms(world)
+        assert "the source was truncated" in await alarms(world)
 
     world.run(story())
 
@@ -266,7 +266,7 @@ def test_a_partition_that_could_not_be_compared_is_tried_again(monkeypatch):
         await topic.let_copy()
         assert await values(world.b, "a.t") == await values(world.a, "t")
         assert not await alarms(world)
-        assert "cannot be searched for now: no leader" in said
+        assert "cannot be recovered at the moment: no leader" in said
 
     world.run(story())
 

@@ -59,7 +59,7 @@ def test_it_may_be_saved_in_other_ways(data: bytes) -> None:
         ('to = "centre"', 'to = "center"', "one of the sites edge, centre, not 'center'"),
         ('to = "centre"', 'to = "edge"', "two sites with different names"),
         ("true", '"yes"', "true or false"),
-        ("limit", "same_names = true\nlimit", "records would go round"),
+        ("limit", "same_names = true\nlimit", "records would be copied in a loop"),
         ('"2MB/s"', '"fast"', "limit"),
         ("logs-*", "^logs$", "neither a topic nor a pattern"),
         ('["orders", "logs-*"]', "[]", "has no topics"),

@@ -44,12 +44,14 @@ async def test_a_copy_that_a_client_has_created_gets_the_settings(sites: Sites) 
     await sites.copy()
     assert await sites.b.admin.topic_settings("cleanup.policy", ["a.t"]) == {"a.t": "compact"}
     await sites.b.admin.alter_config("topic", "a.t", {"cleanup.policy": None})
-    assert "keeps less, with cleanup.policy=delete, the default of b" in await alarms(sites)
+    assert "retains fewer records, with cleanup.policy=delete, the default of b" in await alarms(
+        sites
+    )
     await sites.b.admin.alter_config("topic", "a.t", {"cleanup.policy": "delete"})
     verdict = await sites.inspect().status()
     assert not verdict.alarms
     assert verdict.notes == [
-        "t: the copy keeps less, with cleanup.policy=delete instead of compact"
+        "t: the copy retains fewer records, with cleanup.policy=delete instead of compact"
     ]
 
 
@@ -99,7 +101,7 @@ async def test_a_new_topic_owes_all_records_unless_the_route_asks_for_it_later(
         await with_records(sites, topic)
         await sites.a.admin.delete_records({pegel.TopicPartition(topic, 0): 2})
     assert (await alarms(sites)).splitlines() == [
-        "other-0: it has no copy: restart the mirror, which runs with other topics or names",
+        "other-0: it has no copy: restart the mirror, which was started with other topics or names",
         "t2-0: it has no copy yet",
     ]
     await sites.copy()
@@ -185,7 +187,9 @@ async def test_a_group_that_is_set_back_follows_or_is_reported(sites: Sites) -> 
             await sites.a.admin.alter_group_offsets("g", {TP: offset})
             await sites.until(lambda: is_at(offset))  # noqa: B023 (it is awaited at once)
     await sites.a.admin.alter_group_offsets("g", {TP: 1})
-    assert "g would skip records of t-0, because it is further in b" in await alarms(sites, route)
+    assert "g would skip records of t-0, because its offset is further ahead in b" in await alarms(
+        sites, route
+    )
 
 
 @pytest.mark.ci
@@ -328,7 +332,7 @@ async def test_only_a_running_mirror_advises_deleting_a_copy_with_more_records(
     await with_records(sites)
     await sites.copy()
     await write(sites.b, "a.t", [99])
-    assert (await alarms(sites)).endswith("a running mirror finds out")
+    assert (await alarms(sites)).endswith("a running mirror can")
     async with sites.mirror():
         assert "To copy the topic again, delete a.t in b" in await alarms(sites)
 

@@ -88,10 +88,12 @@ async def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_onc
         assert (code, [line.split()[0] for line in out.splitlines()[1:]]) == (0, ["jobs-0@0"] * 2)
         assert "Offset rejected by client." in out
         assert "\x1b" not in out
-        assert "left out: 1 record" in err
-        assert (await system.run("--job", "jobs-0@7"))[1] == "no dead letters wait for jobs-0@7\n"
+        assert "not dead letters: 1 record" in err
+        assert (await system.run("--job", "jobs-0@7"))[
+            1
+        ] == "no dead letters are waiting for jobs-0@7\n"
         code, out, err = await system.run("--send-back")
-        assert (code, out, "left out: 1 record" in err) == (0, "1 job sent back\n", True)
+        assert (code, out, "not dead letters: 1 record" in err) == (0, "1 job sent back\n", True)
         assert (await system.run("--send-back"))[:2] == (0, "0 jobs sent back\n")
         _, again = await system.records("jobs")
         assert (again.key, again.value) == (b"k", b"pay\x1b[2J")
@@ -101,7 +103,7 @@ async def test_a_job_with_letters_of_its_worker_and_of_a_broker_is_sent_back_onc
             ("pegel.dead-letter", b"dlq.jobs-0@0"),
             ("pegel.dead-letter", b"dlq.jobs-0@1"),
         ]
-        assert (await system.run())[1] == "no dead letters wait\n"
+        assert (await system.run())[1] == "no dead letters are waiting\n"
         listed = map(json.loads, (await system.run("--all", "--json"))[1].splitlines())
         assert [(one["has_copy"], one["sent_back"]) for one in listed] == [
             (True, True),
@@ -191,7 +193,7 @@ async def test_a_new_topic_of_the_same_name_has_its_own_progress() -> None:
         await system.client.state.put(f"dead-letters/{LETTERS}", other.encode())
         assert (await system.topic().send_back()).sent == 1
         await system.client.state.put(f"dead-letters/{LETTERS}", b"[]")
-        with pytest.raises(PegelError, match="does not say which letters were sent back"):
+        with pytest.raises(PegelError, match="which records the dead letters already sent back"):
             await system.topic().send_back()
 
 

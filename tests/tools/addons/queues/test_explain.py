@@ -53,19 +53,20 @@ def explain(
     ("members", "partition", "says"),
     [
         ((), lag(5, 60), "no worker is running: the group has no members (5 jobs left); start one"),
-        ((A,), PartitionLag("t", 0, None, None, None, None, None), "having no leader"),
+        ((A,), PartitionLag("t", 0, None, None, None, None, None), "without a leader"),
         ((A,), lag(200, 60, held=100), "worker a at ::1 has 100 of them"),
         ((A,), lag(0, given_up=3, last_given_up=2), "3 jobs of t-0 given up, the last one at"),
         ((A,), lag(0, given_up=3, dead_letter_topic="dlq.t"), "`pegel topics dead-letters dlq.t`"),
         ((A,), lag(2, 60, archiving=2, archiving_problem="why"), "of t-0 cannot be written: why"),
         ((A,), lag(0, held=1, failing=7, failed_deliveries=2), "the job at offset 7 of t-0 was "),
-        ((A,), lag(0, given_up=3, last_given_up=2, lock_timeouts=15), "Locks of 15 jobs have run "),
+        ((A,), lag(0, given_up=3, last_given_up=2, lock_timeouts=15),
+         "Locks of 15 jobs have expired"),
         ((A,), lag(5, 60, held=1), "5 jobs left in t-0, the oldest 60 s old: its workers are busy"),
         ((A,), lag(5, 60, held=1, idle=50.0, longest={"1": (7, 50.0)}),
          "worker a at ::1 has had the one at offset 7 for 50 s"),
         ((A,), lag(5, 60, idle=40.0), "worker a at ::1 is alive, but has taken none for 40 s"),
         ((A,), lag(5, 60, idle=40.0, failing=5, failed_deliveries=1, lock_timeouts=5),
-         "taken none for 40 s. Locks of 5 jobs have run out: workers that need longer"),
+         "taken none for 40 s. Locks of 5 jobs have expired: workers that need longer"),
         ((A,), replace(lag(5, 60), progress=None), "its workers are slow, stuck, too few, or were"),
         ((NOWHERE,), lag(5, 60), "no worker has this partition; if a running one subscribes to t"),
     ],
@@ -107,7 +108,7 @@ def test_the_session_of_a_killed_worker_has_just_ended() -> None:
 def test_the_only_worker_was_killed() -> None:
     (found,) = explain((A,), lag(5, 60), m1=KILLED)
     assert found.startswith("no worker is alive (5 jobs left): worker a at ::1 was killed or is")
-    assert found.endswith("start another one, and it goes on at once")
+    assert found.endswith("start another one, and it takes over at once")
     (found,) = explain((A, B), lag(5, 60), m1=KILLED, m2=HANGS)
     assert "was killed or is cut off (connection closed, no heartbeat for 3 s) and worker" in found
     assert "b at ::2 was killed, hangs or is cut off (no heartbeat for 12 s)" in found

@@ -217,7 +217,7 @@ def test_the_check_follows_a_transitive_level():
 
 def test_changes_for_which_there_was_no_time_count_as_a_difference():
     [found] = differences([*OPENED, TITLED], seconds_per_step=check.CHANGES_SECONDS_MAX)
-    assert found.endswith("which were not tried: 1.")
+    assert found.endswith("which were not checked: 1.")
 
 
 def test_the_report_on_a_topic_of_other_records_is_short():

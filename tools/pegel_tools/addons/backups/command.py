@@ -46,7 +46,7 @@ _UNFINISHED = (
     "the restore is unfinished, and its topics may reject producers: the same command continues it"
 )
 _NOT_NOTED = (
-    "the damage could not be noted for the next backup: run `pegel backup verify` as a user who "
+    "the damage could not be recorded for the next backup: run `pegel backup verify` as a user who "
     "may write there"
 )
 
@@ -127,8 +127,8 @@ def create(
         _report_created(done, as_json=as_json)
         if done.hidden:
             fail(
-                f"this backup lacks {', '.join(done.hidden)}, which the last one has: the user may "
-                "no longer see that; give the right back, unless that is intended"
+                f"this backup lacks {', '.join(done.hidden)}, which the last one has: this user is "
+                "no longer authorized for that; restore the ACL, unless this is intended"
             )
         if not done.moment.is_complete:
             fail(
@@ -172,7 +172,10 @@ def _report_created(done: Created, *, as_json: bool) -> None:
     for topic, why in sorted(done.again.items()):
         echo(f"{topic}: copied from its beginning, because {why}")
     for tp, lost in sorted(done.missed.items()):
-        echo(f"{tp}: retention has deleted {lost:,} offsets since the last backup; back up earlier")
+        echo(
+            f"{tp}: retention has deleted {lost:,} offsets since the last backup; back up more "
+            "often"
+        )
     for tp in sorted(done.held_back):
         echo(
             f"{tp}: the backup ends before a transaction that is still open; `pegel transactions` "

@@ -73,7 +73,9 @@ class Copying:
         proofs = await prove_copies(client, self._earlier.inventory, continued, self._extents)
         for tp, proof in proofs.items():
             if proof is Proof.DIFFERENT:
-                self.again[tp.topic] = "it was cut back, and has other records than were backed up"
+                self.again[tp.topic] = (
+                    "it was truncated, and its records differ from those in the backup"
+                )
             elif proof is Proof.UNKNOWN:
                 # It may have been cut back too. A log is usually compacted when half of it is new,
                 # so this costs little more than reading on.

@@ -162,7 +162,9 @@ class _Backup:
         last = earlier.last
         last_topics = set() if last is None else {topic.name for topic in last.topics}
         if last_topics and not self.with_topics:
-            raise BackupError("this backup has topics: use another place for one without them")
+            raise BackupError(
+                "this backup has topics: use another location for a backup without topics"
+            )
         began_ms = clock.wall_ms()
         # Before the log ends: nobody has committed an offset after them.
         groups = OffsetsOfGroups({}, {})
@@ -233,7 +235,7 @@ class _Backup:
             if doubts.arisen([tp]) and tp in made.marks:
                 proofs = await require_proofs(self.client, {tp: made.marks[tp]})
                 if proofs[tp] is Proof.DIFFERENT:
-                    raise BackupError(f"{tp} was cut back during the backup: run it again")
+                    raise BackupError(f"{tp} was truncated during the backup: run it again")
             if seen.buffers:
                 made.marks[tp] = Mark.of(deque(split(seen.buffers[-1]), maxlen=1)[0].header)
             topic, size = made.topic(tp.topic), sum(map(len, seen.buffers))

@@ -39,7 +39,8 @@ def find_earlier(store: Store, cluster_id: str) -> Earlier:
     last = next(moments(store, on_damage=lambda _: None), None)
     if last is not None and last.cluster_id != cluster_id:
         raise BackupError(
-            f"this backup is of cluster {last.cluster_id}, not of {cluster_id}: use another place"
+            f"this backup belongs to cluster {last.cluster_id}, not to {cluster_id}: use another "
+            "location"
         )
     last_file = 0 if last is None else last.last_file
     inventory = Inventory(store)

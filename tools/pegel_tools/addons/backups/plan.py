@@ -268,7 +268,7 @@ def obstacles(plan: Plan, survey: Survey) -> Iterator[str]:
                     "(one that was killed counts until its session times out, usually after 45 s)"
                 )
             elif group is not None and group.is_share != is_share:
-                yield f"group {name!r} is of another type than in the backup: delete it first"
+                yield f"group {name!r} has a different type than in the backup: delete it first"
     # A backup without topics is made to copy these things over those of another cluster.
     if plan.is_whole and plan.moment.topics:
         values = plan.moment.shared_state

@@ -65,7 +65,7 @@ async def salvage(
         BackupError: there is nothing to copy, it cannot be read, or the store has a backup.
     """
     if next(moments(store, newest=1), None) is not None:
-        raise BackupError("there is a backup in this place already: use another place")
+        raise BackupError("this location already has a backup: use another one")
     try:
         folders = _choose(find_folders(places), only_strays=only_strays)
         # Progress counts bytes here, and each is read twice: first to learn what was committed.
@@ -117,8 +117,8 @@ def _choose(found: Sequence[LogFolder], *, only_strays: bool) -> list[LogFolder]
             other = first.setdefault(folder.tp.topic, folder)
             if other.topic_id != folder.topic_id:
                 raise BackupError(
-                    f"{other.path} and {folder.path} are of different topics with the same name: "
-                    "name the folders of each, and make a backup of its own from them"
+                    f"{other.path} and {folder.path} belong to different topics with the same "
+                    "name: make a separate backup from the folders of each topic"
                 )
     return chosen
 

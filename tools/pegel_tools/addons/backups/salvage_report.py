@@ -24,7 +24,10 @@ def report_salvaged(done: Salvaged, place: str, *, as_json: bool) -> None:
             echo(line)
         echo(f"next: pegel backup restore {shlex.quote(place)} --dry-run")
     if damage:
-        fail(f"{counted(len(damage), 'damaged file')}: the backup has all that could be read")
+        fail(
+            f"{counted(len(damage), 'damaged file')}: the backup contains everything that could "
+            "be read"
+        )
 
 
 def _print(done: Salvaged) -> None:

@@ -147,7 +147,7 @@ def open_store(
     if not place.lower().startswith(S3):
         if re.match(r"(?i)s3:|[a-z][a-z0-9]+://", place):  # it would become a local directory
             raise BackupError(
-                f"{place} is no place for a backup: write a path, or {S3}BUCKET/FOLDER"
+                f"{place} is not a valid backup location: write a path, or {S3}BUCKET/FOLDER"
             )
         return DirectoryStore(place, create=create)
     try:

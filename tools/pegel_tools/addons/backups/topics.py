@@ -95,7 +95,9 @@ async def _until_open(client: AsyncClient, broker: Endpoint, name: str, timeout:
         if all(c.value != RESTORE_LOCK for result in response.results for c in result.configs):
             return
         if cluster.clock.monotonic() >= deadline:
-            raise RequestTimeoutError(f"{broker} has not learnt that topic {name!r} is restored")
+            raise RequestTimeoutError(
+                f"timed out waiting for {broker} to learn that topic {name!r} is restored"
+            )
         await asyncio.sleep(cluster.retry_pause(attempts))
         attempts += 1
 

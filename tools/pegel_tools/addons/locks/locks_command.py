@@ -129,9 +129,9 @@ async def end(session: int, execute: bool, bootstrap: str, timeout: float) -> No
         does = "waits for" if number else "has"
         echo(f"{place.who} {does} the {_kind(queue)} {queue.name}")
     if execute:
-        echo(f"session {session:x} has ended, and with it all of this")
+        echo(f"session {session:x} has ended, which released the entries above")
     else:
-        echo("nothing was changed; add --execute to take that away")
+        echo("nothing was changed; add --execute to end the session")
 
 
 @locks.command("run")

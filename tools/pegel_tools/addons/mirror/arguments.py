@@ -155,7 +155,7 @@ def _client_options(site: Site, timeout: float) -> ClientOptions:
 
     login = {key: value for key, value in site.login.items() if not key.startswith("tls_")}
     if "token_file" in login and len(login) > 1:
-        raise ValueError("a token file is the whole login: leave out the other keys")
+        raise ValueError("a token file needs no other credentials: leave out the other login keys")
     if login and "token_file" not in login:
         if not {"user", "password_file"} <= login.keys():
             raise ValueError("a login needs both a user and a password file")

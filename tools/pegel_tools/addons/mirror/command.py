@@ -239,8 +239,8 @@ def check(**options: Any) -> None:
 @click.option(
     "--force",
     is_flag=True,
-    help="Also if records were lost, a pattern matches nothing, groups are offline, or a group "
-    "would repeat or miss records.",
+    help="Switch even if records were lost, a pattern matches nothing, groups are offline, or a "
+    "group would repeat or miss records.",
 )
 def switch(wait: float, quiet_for: float, force: bool, **options: Any) -> None:
     """Move groups from FROM to TO, so that each continues with its next record.

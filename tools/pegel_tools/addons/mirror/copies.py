@@ -237,13 +237,13 @@ class Copies:
                     found[copy] = again
             except PegelError as error:
                 errors[copy] = Problem(
-                    f"its position is lost, and cannot be searched for now: {error}"
+                    f"its position is lost, and cannot be recovered at the moment: {error}"
                 )
 
         await each(ahead, find)
         if confirmed := sum(ends[copy].has_more for copy in found):
             _log.warning(
-                "%s: %s had lost entries; found the place again in %s",
+                "%s: %s had lost entries; recovered the position in %s",
                 route,
                 route.positions_topic,
                 counted(confirmed, "partition"),

@@ -170,9 +170,9 @@ class GroupTranslator:
                         changed[tp] = there
                 elif is_exact and await self._would_skip(group, there, committed):
                     problems.append(
-                        f"{group} would skip records of {tp}, because it is further in "
-                        f"{route.destination}; if it has moved there, take it out of the route, "
-                        "and else set it back there"
+                        f"{group} would skip records of {tp}, because its offset is further ahead "
+                        f"in {route.destination}; if the group has moved there, remove it from the "
+                        "route, otherwise reset its offsets there"
                     )
             if changed:
                 plan.offsets[group] = to_commit(groups[group], changed)

@@ -278,7 +278,8 @@ class Mirror:
         if owner is not None and owner.source_cluster != source_id:
             raise MirrorError(
                 f"in {route.destination}, the name {route.source} stands for the cluster "
-                f"{owner.source_cluster}, but this source is {source_id}: give it another name"
+                f"{owner.source_cluster}, but this source is {source_id}: give the source another "
+                "name"
             )
         # An owner from before our time is back if the destination was restored from a snapshot.
         since_ms = self._owned_since_ms

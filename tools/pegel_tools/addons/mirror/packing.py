@@ -72,9 +72,7 @@ def readable(batches: Iterable[Batch]) -> tuple[list[Batch], str]:
 
 def give_up(next_offset: int) -> str:
     """The end of a message about a batch of the source that can never be copied."""
-    return (
-        f"; to give it up, run `pegel topics trim` with --before-offset {next_offset} in the source"
-    )
+    return f"; to skip it, run `pegel topics trim` with --before-offset {next_offset} in the source"
 
 
 def encode(records: RecordColumns, codec: Codec, max_bytes: int) -> Iterator[Packed]:

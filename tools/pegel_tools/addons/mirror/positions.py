@@ -20,7 +20,7 @@ from pegel_tools.copying.proof import Mark
 WHEREVER_IT_BEGINS = -1
 # For so long, an incident is reported as a failure.
 INCIDENT_MS = 86_400_000
-_COPIED_AGAIN = "the copy was deleted, and is made again"
+_COPIED_AGAIN = "the copy was deleted, and is being recreated"
 
 
 class Cause(StrEnum):
@@ -132,7 +132,7 @@ class Position:
 
 def _cause_in_old_format(text: str) -> Cause:
     """For positions of earlier releases, which store only the text. Their wording is fixed."""
-    if text == "the copy was deleted, and is made again":
+    if text == "the copy was deleted, and is being recreated":
         return Cause.COPY_DELETED
     if text.startswith("the copy has lost"):
         return Cause.COPY_CUT_BACK
@@ -196,8 +196,8 @@ def cut_back(
     """
     offset = start if common is None else min(common.end, position.end.source)
     text = (
-        f"the source was cut back; the copy keeps what it had, and from its offset "
-        f"{position.end.copy} on has what the source has now from offset {offset} on"
+        "the source was truncated; the copy keeps its records, and continues at its offset "
+        f"{position.end.copy} with the source's offset {offset}"
     )
     if common is None or not is_exact:
         text += ", which may repeat records"
@@ -222,8 +222,8 @@ def found_again(position: Position, found: Position, start: int, now_ms: int) ->
 def repeating(position: Position, copy_end: int, now_ms: int) -> Position:
     """Continue at an old ``position``, although later records were copied up to ``copy_end``."""
     text = (
-        "positions were lost, and the copy has deleted the records that could confirm its place, "
-        f"so it may repeat records from its offset {copy_end} on"
+        "positions were lost, and the copy has deleted the records that could confirm its "
+        f"position, so it may repeat records from its offset {copy_end} on"
     )
     # The offset map gets the same offsets of the source again.
     generation = max(now_ms, position.generation + 1)

@@ -69,7 +69,8 @@ def plan_of(document: Mapping[str, Any]) -> Plan:
             raise ValueError(f"there are two routes {route}: give one of them all the topics")
         if route.same_names and (route.destination, route.source) in pairs:
             raise ValueError(
-                f"{route} keeps the names of topics, so records would go round if it ran both ways"
+                f"{route} keeps the names of topics, so records would be copied in a loop if it "
+                "ran both ways"
             )
     return plan
 

@@ -296,7 +296,7 @@ class Session:
                 raise appended.refusal
         if not ledger.is_continued_at(results[ledger.tp].offsets[0]):
             # Only changes are written, so the next session has to restore the other positions.
-            raise PegelError(f"{ledger.tp.topic} was cut back or created again")
+            raise PegelError(f"{ledger.tp.topic} was truncated or created again")
         if mapped:
             every = repeat_interval(len(self._positions))
             # One more offset is taken by the marker.

@@ -120,7 +120,10 @@ class Switch:
         here, there = route.source, route.destination
         watched = show_seconds(self._quiet)
         steps = [
-            f"make sure that all producers in {here} are stopped: this watched only {watched}",
+            (
+                f"make sure that all producers in {here} are stopped: the switch watched only "
+                f"{watched}"
+            ),
             f"make sure that the user may see all groups and topics in {here}",
         ]
         others = seen.source.names - seen.source.topics.keys()
@@ -232,7 +235,7 @@ class Switch:
             if there.accuracy is not Accuracy.EXACT:
                 reason = there.accuracy.value
             elif committed > there.offset and await self._translator.is_further(there, committed):
-                reason = f"it is further in {self._route.destination} already"
+                reason = f"its offset is already further ahead in {self._route.destination}"
             else:
                 continue
             repeat = would_repeat(group, tp, reason)

@@ -221,9 +221,9 @@ def copy_problem(
     else:
         text = (
             f"{topic} in {there} has records that this route did not write, or whose positions are "
-            "lost; the mirror cannot tell which, and leaves it as it is. If it is somebody else's, "
-            "leave the topic out, or choose other names. Deleting it there would lose those "
-            f"records, including {_PRICE}; what {route.source} still has is then copied again"
+            "lost; the mirror cannot tell which, and leaves it as it is. If another program owns "
+            "the topic, leave the topic out, or choose other names. Deleting it there would lose "
+            f"those records, including {_PRICE}; what {route.source} still has is then copied again"
         )
     return Problem(text, Cause.FOREIGN_RECORDS)
 
@@ -278,7 +278,7 @@ def _problem(route: Route, seen: Seen, tp: TopicPartition) -> str:
     source, copy = seen.source, copy_of(route, tp)
     stored = seen.positions.get(copy)
     if tp.topic in source.hidden:
-        return f"the user may no longer see it in {route.source}, so it is not copied"
+        return f"this user is no longer authorized to see it in {route.source}, so it is not copied"
     if tp.topic not in source.topics:
         return ""
     if tp in source.leaderless:
@@ -289,33 +289,35 @@ def _problem(route: Route, seen: Seen, tp: TopicPartition) -> str:
         if problem.cause is Cause.FOREIGN_RECORDS and position.problem_cause is Cause.OTHER:
             # Nobody should delete a copy in which the mirror may still find its place.
             text = _unaccounted(position.end.copy)
-            text += "; this cannot tell which, but a running mirror finds out"
+            text += "; this command cannot tell which, but a running mirror can"
             return position.problem or text
         return problem.text
     there = (seen.copies or {}).get(copy.topic)
     if stored is not None and stored.problem:
         if not seen.is_inside and stored.is_remedied(there.topic_id if there else None):
-            return "the copy was deleted, and the mirror has not made it again yet"
+            return "the copy was deleted, and the mirror has not recreated it yet"
         return stored.problem
     if isinstance(proof, PegelError):
         return f"the source cannot be read: {proof}"
     if proof is Proof.DIFFERENT:
-        return "the source was cut back, and the mirror has not caught up with that yet"
+        return "the source was truncated, and the mirror has not caught up with that yet"
     if position is not None or seen.is_inside:  # its next session makes the copy
         return ""
     if stored is None:
         owner = seen.owner
         if owner is not None and owner.topics and not owner.copies(route, tp.topic):
-            return "it has no copy: restart the mirror, which runs with other topics or names"
+            return (
+                "it has no copy: restart the mirror, which was started with other topics or names"
+            )
         if there is not None and tp.partition < there.partitions:
             return (
-                f"its position is lost or not written yet, so this cannot tell whether "
-                f"{copy.topic} in {route.destination} is a copy; a running mirror finds out"
+                "its position is lost or not written yet, so this command cannot tell whether "
+                f"{copy.topic} in {route.destination} is a copy; a running mirror can"
             )
         return "it has no copy yet"
     if stored.source_id != source.topics[tp.topic].topic_id:
         return "the source topic was created again, and has no copy yet"
-    return "the copy was deleted, or the user may no longer see it"
+    return "the copy was deleted, or this user is no longer authorized to see it"
 
 
 def waiting_offsets(
@@ -388,7 +390,7 @@ def _of_shape(
     """Settings and partitions. What the copy has set itself is an operator's choice."""
     name, original, now = topic.topic, seen.source.topics[topic.topic].settings, copy.settings
     for key in keeps_less(now.in_effect, original):
-        text = f"{name}: the copy keeps less, with {key}={now.in_effect.get(key)}"
+        text = f"{name}: the copy retains fewer records, with {key}={now.in_effect.get(key)}"
         if key in now.own:
             yield Kind.NOTE, f"{text} instead of {original.get(key)}"
         else:
@@ -396,7 +398,10 @@ def _of_shape(
             yield Kind.LOSS, f"{text}, the default of {route.destination}; {advice}"
     if copy.partitions > topic.partitions:
         counts = f"{copy.partitions} partitions instead of {topic.partitions}"
-        yield Kind.NOTE, f"{name}: the copy has {counts}, so producers there place keys otherwise"
+        yield (
+            Kind.NOTE,
+            f"{name}: the copy has {counts}, so producers there map keys to different partitions",
+        )
 
 
 def _of_deleted_head(seen: Seen, tp: TopicPartition, copy: CopyTopic) -> tuple[Kind, str]:

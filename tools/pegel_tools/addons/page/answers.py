@@ -231,7 +231,7 @@ async def _groups(client: AsyncClient, _given: Arguments) -> Told:
     listed, why_incomplete = await listed_groups(client.admin, TIMEOUT)
     gaps = Gaps([Unchecked("groups", why_incomplete)])
     if len(listed) > LAGS_MAX:
-        gaps.add("lag", f"only {LAGS_MAX} of {len(listed):,} groups are looked at", Cause.LIMIT)
+        gaps.add("lag", f"only {LAGS_MAX} of {len(listed):,} groups are checked", Cause.LIMIT)
     described = await client.admin.describe_groups(
         [g.group for g in listed if g.protocol_type in {"consumer", "share", ""}], timeout=TIMEOUT
     )

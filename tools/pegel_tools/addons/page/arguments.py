@@ -35,7 +35,7 @@ class Arguments:
         try:
             number = int(found)
         except ValueError:
-            raise ArgumentError(f"{name} is no number: {found!r:.80}") from None
+            raise ArgumentError(f"{name} is not a number: {found!r:.80}") from None
         if not least <= number <= most:
             raise ArgumentError(f"{name} must be a number from {least} to {most}")
         return number
@@ -67,7 +67,7 @@ class Arguments:
         if not isinstance(found, list) or not all(
             isinstance(pair, list) and [type(part) for part in pair] == [str, str] for pair in found
         ):
-            raise ArgumentError(f"{name} must be a list of pairs of texts")
+            raise ArgumentError(f"{name} must be a list of pairs of strings")
         return [(pair[0], pair[1]) for pair in found]
 
     def is_null(self, name: str) -> bool:

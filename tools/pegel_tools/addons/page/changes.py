@@ -91,7 +91,9 @@ async def grow_topic(client: AsyncClient, given: Arguments) -> Mapping[str, obje
     topic, partitions = given.text("topic"), given.number("partitions", least=1, most=100_000)
     before = len((await client.admin.describe_topic(topic, timeout=TIMEOUT)).partitions)
     if partitions <= before:
-        raise ArgumentError(f"{topic} has {counted(before, 'partition')}, and can only get more")
+        raise ArgumentError(
+            f"{topic} has {counted(before, 'partition')}, and that number can only be increased"
+        )
     if given.has("execute"):
         await client.admin.grow_topic(topic, partitions, timeout=TIMEOUT)
     moved = "new records may be in another partition than old ones with the same key"

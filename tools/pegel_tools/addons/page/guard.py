@@ -24,7 +24,7 @@ def refusal(method: str, headers: Mapping[str, str], hosts: Collection[str]) -> 
     host = headers.get("host", "")
     if not _is_ours(host, hosts):
         return (
-            f"this page does not go by the name {_name_of(host)!r}: open it by an address, by "
+            f"the host name {_name_of(host)!r} is not allowed for this page: use an IP address or "
             "localhost, or add the name to page.hosts"
         )
     if headers.get("sec-fetch-site", "none") not in {"none", "same-origin"}:

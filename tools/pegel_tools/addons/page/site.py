@@ -60,7 +60,7 @@ class PageSite:
             except ArgumentError as error:
                 return _json({"error": str(error)}, 400)
         if asked.method not in {"GET", "HEAD"}:
-            return _json({"error": "only GET and HEAD"}, 405)
+            return _json({"error": "only GET and HEAD are allowed"}, 405)
         if path in {"/", ROOT}:
             # Relative links, so that the page also works behind a path of a proxy.
             return self._files.index("" if path == ROOT else ROOT.removeprefix("/"))
@@ -81,7 +81,7 @@ class PageSite:
             return _json({"error": f"there is no {asked.method} {name}"}, 404)
         if access < found.access:
             return _json(
-                {"error": f"page.access allows no more than to {access.name.lower()}"}, 403
+                {"error": f"this is not allowed with page.access={access.name.lower()}"}, 403
             )
         acting = Access.READ if found.as_viewer else found.access
         try:

@@ -82,7 +82,7 @@ def _given_up_by_workers(lags: Sequence[PartitionLag], count: int) -> str:
     """Brokers cannot tell ``job.reject`` from a job that has used up its attempts."""
     topic = dead_letter_topic(lags)
     error = "" if any(map(_is_failing, lags)) else last_error(lags)  # that cause names the error
-    look = _list(topic) if topic else "look in their logs, or in their topic for dead letters"
+    look = _list(topic) if topic else "look in their logs, or in their dead-letter topic"
     text = f"workers have given up {counted(count, 'job')} since the brokers were started: {look}"
     return f"{text}. The last error was {error}" if error else text
 
@@ -146,7 +146,7 @@ class _Causes:
         """What another worker can do while all others are lost."""
         lost = self._members.lost
         if len({tp for member in lost for tp in member.partitions}) <= 1:
-            return "start another one, and it goes on at once"
+            return "start another one, and it takes over at once"
         return (
             "start another one. It gets some of the partitions at once, and the others when "
             f"{self._members.until_removed(lost)}"
@@ -183,7 +183,7 @@ class _Causes:
             if held and member not in owners:
                 yield (
                     f"{members.why_lost([member])}, and has {counted(sum(held.values()), 'job')} "
-                    f"of {listed(held)}. Others get what it has when its locks run out "
+                    f"of {listed(held)}. Other workers get these jobs when their locks expire "
                     "(share.record.lock.duration.ms)"
                 )
 
@@ -228,7 +228,10 @@ class _Causes:
         if not progress.held:
             return text
         member_id, count = max(progress.held.items(), key=lambda item: (item[1], item[0]))
-        return f"{text}; {self._name(member_id)} has {count} of them: see what it does, or stop it"
+        return (
+            f"{text}; {self._name(member_id)} has {count} of them: check what it is doing, or "
+            "stop it"
+        )
 
     def _name(self, member_id: str) -> str:
         """Members that have left may still have jobs for a moment."""
@@ -245,8 +248,8 @@ class _Causes:
             or not self._members.has_activity(owners[0])
         ):
             return (
-                "its workers are slow, stuck, too few, or were killed a moment ago; look at what "
-                "they do, or start more"
+                "its workers are slow, stuck, too few, or were killed a moment ago; check what "
+                "they are doing, or start more"
             )
         if (
             tp in self._held_back
@@ -266,7 +269,7 @@ class _Causes:
         if progress.failed_deliveries and progress.lock_timeouts:
             return f"{who}. {_expired(progress)}"
         it_does = "it does" if len(owners) == 1 else "they do"
-        return f"{who}: look at what {it_does} between two jobs"
+        return f"{who}: check what {it_does} between two jobs"
 
     def _why_busy(self, progress: ShareProgress) -> str:
         lost = {member.member_id for member in self._members.lost}
@@ -321,8 +324,8 @@ def _why_failing(tp: TopicPartition, lag: PartitionLag) -> str:
 
 def _expired(progress: ShareProgress) -> str:
     return (
-        f"Locks of {counted(progress.lock_timeouts, 'job')} have run out: workers that need longer "
-        "than share.record.lock.duration.ms renew them, or take fewer jobs at once"
+        f"Locks of {counted(progress.lock_timeouts, 'job')} have expired: workers that need longer "
+        "than share.record.lock.duration.ms must renew them, or take fewer jobs at once"
     )
 
 

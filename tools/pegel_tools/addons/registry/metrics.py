@@ -23,7 +23,7 @@ _responses = REGISTRY.counter("responses_total", "Responses of the REST API.", "
 _durations = REGISTRY.histogram("request_seconds", "Time until a response.", SECONDS, "method")
 _retries = REGISTRY.counter(
     "write_retries_total",
-    "Failed attempts to write, mostly because another copy of the registry wrote first.",
+    "Failed attempts to write, mostly because another instance of the registry wrote first.",
 )
 _unreadable = REGISTRY.counter(
     "unreadable_records_total", "Records of the topic that were skipped as malformed."

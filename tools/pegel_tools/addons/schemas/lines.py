@@ -59,7 +59,7 @@ class EncodedLines:
                 elif field not in typed and parts[field] is not None:
                     raise ValueError(f'it has only "{field}_base64", which cannot be checked')
             except UnicodeDecodeError:
-                why = "is not UTF-8; give its encoding with --encoding: cp1252, say"
+                why = "is not UTF-8; give its encoding with --encoding, such as cp1252"
                 raise WrongLineError(number, why) from None
             except (ValueError, RecursionError) as error:
                 why = f"has a {field} that does not match the schema: {error!s:.500}"

@@ -15,6 +15,6 @@ def state_refusal(config: NodeConfig, user: str | None, changes: bool) -> str:
     if identifies_clients(config):
         return "this cluster requires authentication: set http.authentication, and log in"
     return (
-        f"page.access does not allow this to everybody: set it to {needed.name.lower()}, or set "
+        f"page.access does not allow this without a login: set it to {needed.name.lower()}, or set "
         "http.authentication"
     )

@@ -124,7 +124,9 @@ def _name(asked: Fields) -> str:
 def _leadership(asked: Fields) -> tuple[str, StateComparison, int]:
     """The key of a leader, whether it still leads, and its lease."""
     if "leader" not in asked:
-        raise EtcdError(Code.INVALID_ARGUMENT, 'give "leader", as the campaign has returned it')
+        raise EtcdError(
+            Code.INVALID_ARGUMENT, 'give "leader", with the value that the campaign call returned'
+        )
     given = asked.part("leader")
     given.data("name")
     key, revision, lease = text_of(given.data("key")), given.number("rev"), given.number("lease")

@@ -59,7 +59,10 @@ class EtcdGateway:
         path, user = asked.request.path, asked.request.user
         service = SERVICES.get(path.removeprefix(ROOT))
         if service is None or asked.method != "POST":
-            text = f"there is no {asked.method} {path}; Pegel has these of etcd's, all with POST: "
+            text = (
+                f"there is no {asked.method} {path}; Pegel supports these etcd calls, all with "
+                "POST: "
+            )
             raise EtcdError(Code.UNIMPLEMENTED, text + ", ".join(ROOT + name for name in SERVICES))
         if "origin" in asked.headers:  # else any web site could use it, with its visitor's rights
             text = "this interface is for programs, not for pages in a browser"

@@ -93,7 +93,7 @@ async def _next_changes(
         if not state.covers(from_revision):
             return WatchStateResponse(
                 error_code=ErrorCode.OFFSET_OUT_OF_RANGE,
-                error_message=f"Changes are known from revision {state.history_from} on: read the "
+                error_message=f"The history starts at revision {state.history_from}: read the "
                 "entries again, and watch from their revision.",
                 revision=state.revision,
             )

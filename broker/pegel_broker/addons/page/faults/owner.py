@@ -33,8 +33,8 @@ class OwnerLogin:
         way = password_way(config)
         if way is None:
             raise PegelError(
-                f"this page logs in with the password in {self._file}, but the brokers take no "
-                "passwords: add SCRAM or PLAIN to sasl.enabled.mechanisms"
+                f"this page logs in with the password in {self._file}, but the brokers do not "
+                "accept passwords: add SCRAM or PLAIN to sasl.enabled.mechanisms"
             )
         try:
             return way(self._user, self._password())

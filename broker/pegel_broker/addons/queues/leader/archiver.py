@@ -81,13 +81,13 @@ class Archiver:
                 written = await write(jobs)
             except DeadLetterError as failure:
                 if str(failure) != self.problem:
-                    _log.warning("dead letters of %s wait: %s", self._name, failure)
+                    _log.warning("cannot write the dead letters of %s yet: %s", self._name, failure)
                 self.problem = str(failure)
                 await asyncio.sleep(pause)
                 pause = min(2 * pause, RETRY_MAX)
                 continue
             if self.problem:
-                _log.info("dead letters of %s no longer wait", self._name)
+                _log.info("the dead letters of %s can be written again", self._name)
             self.problem, pause = "", RETRY_MIN
             core.on_archived(written)
             on_change()

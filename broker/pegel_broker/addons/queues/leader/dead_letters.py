@@ -124,7 +124,9 @@ class DeadLetterWriter:
             )
         configs = effective_topic_config(image, name, self._static, self._node_id)
         if not configs[_ALLOWED]:
-            raise DeadLetterError(f"the topic {name} does not allow them; set its {_ALLOWED}=true")
+            raise DeadLetterError(
+                f"the topic {name} does not accept dead letters; set its {_ALLOWED}=true"
+            )
         return topic, int(str(configs["max.message.bytes"]))
 
     async def _create(self, name: str) -> None:

@@ -473,8 +473,8 @@ class SharePartition:
             if run.state is not DeliveryState.ACQUIRED or run.member != member:
                 raise AcknowledgeError(
                     ErrorCode.INVALID_RECORD_STATE,
-                    f"the member does not hold offset {run.first}: its lock has run out, or it is "
-                    "acknowledged already",
+                    f"the member does not hold offset {run.first}: its lock has expired, or it "
+                    "was already acknowledged",
                 )
         return runs
 
@@ -636,7 +636,8 @@ def _validate(each: Acknowledgement, before: int | None) -> None:
     ):
         raise AcknowledgeError(
             ErrorCode.INVALID_REQUEST,
-            "acknowledgements must be in the order of their offsets, with one type or one for each",
+            "acknowledgements must be in offset order, with either one type per range or one per "
+            "offset",
         )
 
 

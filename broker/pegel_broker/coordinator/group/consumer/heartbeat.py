@@ -60,7 +60,7 @@ def check_request(
     elif epoch == AWAY and request.instance_id is None:
         problem = "A static member must give its instance id."
     elif epoch < AWAY:
-        problem = "No member can have this epoch."
+        problem = "The member epoch is invalid."
     if problem is not None:
         raise GroupRequestError(ErrorCode.INVALID_REQUEST, problem)
     if request.server_assignor is not None and request.server_assignor not in assignors:

@@ -91,7 +91,7 @@ def _migrated(work: GroupOperation, group: ClassicGroup, member: Member) -> Cons
     if len(member.assignment) > len(encode_assignment(partitions)):
         raise _stays(
             group,
-            "its assignor passes data of its own to the members",
+            "its assignor sends custom user data to the members",
         )
     assigned = partitions_by_id(partitions, work.topics)
     protocols = sorted(member.protocols, key=lambda each: each[0] != group.protocol_name)

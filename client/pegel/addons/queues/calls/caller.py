@@ -25,7 +25,7 @@ class Failure(NamedTuple):
 
 
 def timed_out(timeout: float | None) -> Failure:
-    return Failure(f"TimeoutError: it was not done after {span(timeout or 0)}")
+    return Failure(f"TimeoutError: the job did not finish within {span(timeout or 0)}")
 
 
 class Caller(Protocol):

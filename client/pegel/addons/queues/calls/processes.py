@@ -137,7 +137,7 @@ def _setup(handler: Handler) -> Setup:
             pickle.dumps(part)
         except Exception as error:
             raise TypeError(
-                f"child processes cannot get this {name} ({describe_error(error)}): use a "
+                f"cannot pass this {name} to child processes ({describe_error(error)}): use a "
                 f"function, and {_IMPORTABLE}"
             ) from None
     pickled = pickle.dumps(tuple(parts.values()))

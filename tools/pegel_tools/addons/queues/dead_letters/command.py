@@ -34,8 +34,10 @@ _FAILURES_SHOWN = 20
     metavar="TOPIC-PARTITION@OFFSET",
     help="Only this job, as the list names it; may be repeated.",
 )
-@click.option("--all", "with_sent", is_flag=True, help="Also list letters that were sent back.")
-@json_option("Print JSON: one line for each letter, with its key and value.")
+@click.option(
+    "--all", "with_sent", is_flag=True, help="Also list dead letters that were sent back."
+)
+@json_option("Print JSON: one line for each dead letter, with its key and value.")
 async def dead_letters(
     topic: str,
     bootstrap: str,
@@ -47,8 +49,8 @@ async def dead_letters(
 ) -> None:
     """List the jobs in a dead-letter TOPIC, or send them back to their queues.
 
-    Each job is sent back once, also if it has several letters. If the command is interrupted, run
-    it again. The letters stay in their topic.
+    Each job is sent back once, even if it has several dead letters. If the command is interrupted,
+    run it again. The dead letters stay in their topic.
 
     \b
     pegel topics dead-letters dlq.invoices
@@ -104,7 +106,7 @@ async def _list(
         print_table(["state", *columns] if with_sent else columns, in_order)
     if not waiting:
         whose = f" for {', '.join(map(str, sorted(only)))}" if only else ""
-        echo(f"no dead letters wait{whose}")
+        echo(f"no dead letters are waiting{whose}")
     elif not only:
         command = f"pegel topics dead-letters {shlex.quote(topic)} --send-back"
         echo(f"{counted(waiting, 'letter')} waiting: `{command}` sends the jobs back", err=True)
@@ -113,7 +115,7 @@ async def _list(
 def _mention_strangers(count: int) -> None:
     """Perhaps the user has named the jobs' topic."""
     if count:
-        echo(f"not dead letters, and left out: {counted(count, 'record')}", err=True)
+        echo(f"skipped, because they are not dead letters: {counted(count, 'record')}", err=True)
 
 
 def _row(letter: Letter, record: Record) -> list[object]:
@@ -161,7 +163,7 @@ async def _send_back(letters: DeadLetterTopic, only: set[Place], *, as_json: boo
         if sys.stderr.isatty() and not as_json:
             show_progress(text)
 
-    show("waiting for the lock, and reading the letters")
+    show("waiting for the lock, and reading the dead letters")
     try:
         result = await letters.send_back(only, lambda done, total: show(f"{done} of {total} jobs"))
     finally:

@@ -43,7 +43,7 @@ from pegel_tools.addons.queues.dead_letters.records import Records
 JOBS_AT_ONCE = 1_000
 # Seconds until the lock of a killed program is free. By then, its last writes have arrived.
 LOCK_TTL = 10.0
-_GONE = "its letter has no copy, and the job is no longer in its topic"
+_GONE = "its dead letter has no copy of the record, and the job is no longer in its topic"
 _TOO_LARGE = f"with the header {SENT_BACK}, it is too large: raise max.message.bytes of its topic"
 
 # Called with each letter, its record, and whether it was sent back.
@@ -125,8 +125,8 @@ class DeadLetterTopic:
             stored = nothing if entry is None else Progress.decode(entry.value)
         except ValueError:
             raise PegelError(
-                f"the shared value {self._key!r} does not say which letters were sent back. If you "
-                "delete it, all of them count as waiting"
+                f"cannot parse {self._key!r}, which records the dead letters already sent back. If "
+                "you delete it, all dead letters count as waiting"
             ) from None
         return stored if stored.topic_id == nothing.topic_id else nothing
 
@@ -202,7 +202,7 @@ class DeadLetterTopic:
                 await store({})
         except LockTimeoutError:
             raise PegelError(
-                f"another program is sending the letters of {self._name} back: `pegel locks` "
+                f"another program is sending the dead letters of {self._name} back: `pegel locks` "
                 "shows it"
             ) from None
         return SendResult(sent, failed, survey.strangers)
@@ -237,7 +237,7 @@ class DeadLetterTopic:
         try:
             original = await self._records.at(origin) if is_there else None
         except CorruptResponseError as error:
-            why_not = f"its letter has no copy, and the job is lost: {error}"
+            why_not = f"its dead letter has no copy of the record, and the job is lost: {error}"
         job = from_original(letter, original)
         first_id = next((each.job_id for each in letters if each.job_id), "")
         if job is not None and not first_id:

@@ -12,7 +12,7 @@ FLAGS = ("normalize", "validateNewSchemas", "validateRules")
 RULE_SETS = ("defaultRuleSet", "overrideRuleSet")
 # What a setting does in Confluent's registry, and not in this one.
 UNSUPPORTED = {
-    "alias": "make the subject stand for another one",
+    "alias": "make the subject an alias of another one",
     "aliasForDeks": "share encryption keys with another subject",
     "compatibilityGroup": "compare only versions with equal metadata",
     "defaultMetadata": "add metadata to new versions",

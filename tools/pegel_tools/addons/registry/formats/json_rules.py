@@ -60,8 +60,8 @@ def problems(
 def _demand(demand: str) -> _Problem:
     return _Problem(
         f"<reader> demands {demand:.300}, and <writer> does not",
-        "Remove or loosen this demand",
-        "Keep or tighten this demand",
+        "Remove or loosen this constraint",
+        "Keep or tighten this constraint",
     )
 
 

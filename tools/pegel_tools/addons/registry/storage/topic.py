@@ -39,8 +39,8 @@ async def check_topic(client: AsyncClient, topic: TopicDescription) -> float:
     name = topic.name
     if len(topic.partitions) != 1:
         raise UnsafeTopicError(
-            f"the topic {name} has {len(topic.partitions)} partitions, but schemas need one order: "
-            "name another topic with --topic"
+            f"the topic {name} has {len(topic.partitions)} partitions, but the registry needs "
+            "exactly one: name another topic with --topic"
         )
     config = {each.name: each.value for each in await client.admin.describe_config("topic", name)}
     if config["cleanup.policy"] != "compact":

@@ -241,8 +241,8 @@ def of_change(
 def untried(subject: str, count: int, seconds: float) -> Difference:
     return Difference(
         _place(subject),
-        f"Its changes were tried for {seconds:.0f} seconds, the newest first. Pegel might refuse "
-        f"older ones, which were not tried: {count:,}.",
+        f"Its changes were checked for {seconds:.0f} seconds, the newest first. Pegel might "
+        f"refuse older ones, which were not checked: {count:,}.",
     )
 
 
@@ -258,7 +258,7 @@ def notes(state: State, policy: Policy) -> Iterator[str]:
         "GUIDs, which Confluent's registry would not know if you went back to it."
     )
     yield (
-        "Stored changes were tried at today's level of their subject, except for changes from a "
-        "deleted version. The topic does not show which schemas the old registry has refused, nor "
-        "the settings in its configuration file."
+        "Stored changes were checked against the current compatibility level of their subject, "
+        "except for changes from a deleted version. The topic does not show which schemas the old "
+        "registry has refused, nor the settings in its configuration file."
     )
