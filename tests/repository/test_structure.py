@@ -7,6 +7,7 @@ relaxed by editing the table here, with a reason, never by a comment in the code
 from __future__ import annotations
 
 import ast
+import re
 import sys
 from collections.abc import Iterator, Mapping
 from functools import cache
@@ -92,166 +93,18 @@ DEPENDENCIES = {
 }
 
 # Pure cores: no clock, no randomness except an injected generator, no I/O, no concurrency.
-CORES = [
-    "tools/pegel_tools/addons/backups/plan.py",
-    "tools/pegel_tools/addons/backups/topic_settings.py",
-    "tools/pegel_tools/addons/mirror/lag.py",
-    "tools/pegel_tools/addons/mirror/offset_map.py",
-    "tools/pegel_tools/addons/mirror/packing.py",
-    "tools/pegel_tools/addons/mirror/positions.py",
-    "tools/pegel_tools/addons/mirror/routes.py",
-    "tools/pegel_tools/addons/mirror/routes_file.py",
-    "tools/pegel_tools/addons/mirror/settings.py",
-    "tools/pegel_tools/addons/mirror/verdict.py",
-    "tools/pegel_tools/copying/settings.py",
-    "controller/pegel_controller/raft/durable.py",
-    "controller/pegel_controller/raft/election.py",
-    "controller/pegel_controller/raft/following.py",
-    "controller/pegel_controller/raft/log_view.py",
-    "controller/pegel_controller/raft/memberships.py",
-    "controller/pegel_controller/raft/messages.py",
-    "controller/pegel_controller/raft/node.py",
-    "controller/pegel_controller/raft/outbox.py",
-    "controller/pegel_controller/raft/progress.py",
-    "controller/pegel_controller/raft/quorum.py",
-    "controller/pegel_controller/raft/ready.py",
-    "controller/pegel_controller/raft/replication.py",
-    "controller/pegel_controller/raft/role.py",
-    "controller/pegel_controller/raft/rounds.py",
-    "controller/pegel_controller/raft/server_state.py",
-    "controller/pegel_controller/raft/states.py",
-    "controller/pegel_controller/raft/timeouts.py",
-    "controller/pegel_controller/raft/wal_format.py",
+PURE_FOLDERS = [
     "controller/pegel_controller/metadata",
     "controller/pegel_controller/control",
-    "controller/pegel_controller/addons/locks/checks.py",
-    "controller/pegel_controller/addons/locks/control.py",
-    "controller/pegel_controller/addons/locks/fencing_locks.py",
-    "controller/pegel_controller/addons/locks/limits.py",
-    "controller/pegel_controller/addons/locks/messages.py",
-    "controller/pegel_controller/addons/locks/owners.py",
-    "controller/pegel_controller/addons/locks/records.py",
-    "controller/pegel_controller/addons/locks/shared_state.py",
-    "controller/pegel_controller/addons/locks/snapshot.py",
-    "controller/pegel_controller/addons/locks/sorted_map.py",
-    "controller/pegel_controller/addons/locks/transaction.py",
-    "controller/pegel_controller/addons/locks/window.py",
-    "controller/pegel_controller/rpc/credential_messages.py",
-    "controller/pegel_controller/rpc/messages.py",
-    "controller/pegel_controller/rpc/quorum_messages.py",
-    "controller/pegel_controller/rpc/reassignment_messages.py",
-    "broker/pegel_broker/replication/partition/partition.py",
-    "broker/pegel_broker/replication/partition/isr.py",
-    "broker/pegel_broker/replication/partition/lease.py",
-    "broker/pegel_broker/replication/partition/metadata_cache.py",
-    "broker/pegel_broker/replication/partition/pending_replicas.py",
-    "broker/pegel_broker/replication/leader/fetch_session.py",
-    "broker/pegel_broker/replication/follower/fetcher_session.py",
-    "broker/pegel_broker/replication/results.py",
-    "broker/pegel_broker/replication/partition/throttle.py",
-    "broker/pegel_broker/coordinator/runtime/effects.py",
-    "broker/pegel_broker/coordinator/runtime/kinds.py",
-    "broker/pegel_broker/coordinator/runtime/record_codec.py",
-    "broker/pegel_broker/coordinator/runtime/timers.py",
     "broker/pegel_broker/coordinator/group",
-    "broker/pegel_broker/addons/queues/leader/partition.py",
     "broker/pegel_broker/addons/queues/state",
-    "broker/pegel_broker/log/producers/aborted_transactions.py",
-    "broker/pegel_broker/log/checkpoint_files.py",
-    "broker/pegel_broker/log/compaction/decisions.py",
-    "broker/pegel_broker/log/compaction/key_table.py",
-    "broker/pegel_broker/log/segments/batch_cursor.py",
-    "broker/pegel_broker/log/segments/index.py",
-    "broker/pegel_broker/log/leader_epochs.py",
-    "broker/pegel_broker/log/producers/producer_state.py",
-    "broker/pegel_broker/log/producers/snapshot.py",
-    "broker/pegel_broker/log/producers/store.py",
-    "broker/pegel_broker/log/segments/reading.py",
-    "broker/pegel_broker/log/segments/recovery.py",
-    "broker/pegel_broker/log/segments/retention.py",
-    "broker/pegel_broker/log/segments/segment_list.py",
-    "broker/pegel_broker/log/segments/recent_batches.py",
-    "broker/pegel_broker/log/validation.py",
-    "broker/pegel_broker/coordinator/transaction/decisions.py",
-    "broker/pegel_broker/coordinator/transaction/metadata.py",
-    "broker/pegel_broker/coordinator/transaction/level.py",
-    "broker/pegel_broker/coordinator/transaction/options.py",
-    "broker/pegel_broker/coordinator/transaction/marker_queue.py",
-    "broker/pegel_broker/coordinator/transaction/records.py",
-    "broker/pegel_broker/coordinator/transaction/shard.py",
-    "broker/pegel_broker/coordinator/transaction/states.py",
-    "client/pegel/protocol/partitioning.py",
-    "client/pegel/cluster/patience.py",
-    "client/pegel/producer/idempotence.py",
-    "client/pegel/producer/partitioner.py",
-    "client/pegel/producer/plan.py",
-    "client/pegel/producer/transactions.py",
-    "client/pegel/consumer/group/hand_over.py",
-    "client/pegel/consumer/members/assignors.py",
-    "client/pegel/consumer/members/group_protocol.py",
-    "client/pegel/consumer/members/membership.py",
-    "client/pegel/consumer/members/modern_membership.py",
-    "client/pegel/addons/queues/ledger.py",
-    "client/pegel/addons/queues/work_options.py",
-    "client/pegel/consumer/members/member_steps.py",
-    "tools/pegel_tools/balance/leaders.py",
-    "tools/pegel_tools/balance/model.py",
-    "tools/pegel_tools/balance/placement.py",
-    "tools/pegel_tools/balance/planner.py",
-    "client/pegel/consumer/subscription.py",
-    "client/pegel/monitoring/lag.py",
     "client/pegel/runtime/parsing",
-    "tools/pegel_tools/addons/page/arguments.py",
-    "tools/pegel_tools/addons/page/contents.py",
-    "tools/pegel_tools/addons/page/guard.py",
-    "tools/pegel_tools/addons/page/event_summaries.py",
-    "tools/pegel_tools/health/stalls.py",
-    "tools/pegel_tools/health/view.py",
-    "tools/pegel_tools/addons/page/schema_diff.py",
-    "tools/pegel_tools/addons/page/view.py",
     "tools/pegel_tools/addons/registry/core",
-    "tools/pegel_tools/addons/registry/formats/avro_columns.py",
-    "tools/pegel_tools/addons/registry/formats/avro_identity.py",
-    "tools/pegel_tools/addons/registry/formats/avro_rules.py",
-    "tools/pegel_tools/addons/registry/formats/protobuf_identity.py",
-    "tools/pegel_tools/addons/registry/formats/json_cases.py",
-    "tools/pegel_tools/addons/registry/formats/json_graph.py",
-    "tools/pegel_tools/addons/registry/formats/json_rules.py",
-    "tools/pegel_tools/addons/registry/formats/protobuf_rules.py",
-    "tools/pegel_tools/addons/registry/formats/protobuf_text.py",
-    "tools/pegel_tools/health/problem.py",
-    "client/pegel/addons/schemas/avro_data.py",
-    "client/pegel/addons/schemas/avro_defaults.py",
-    "client/pegel/addons/schemas/avro_logical.py",
-    "client/pegel/addons/schemas/avro_references.py",
-    "client/pegel/addons/schemas/schema_text.py",
-    "client/pegel/addons/schemas/framing.py",
-    "client/pegel/addons/schemas/protobuf_data.py",
-    "client/pegel/addons/schemas/reading.py",
-    "tools/pegel_tools/health/writes.py",
     "client/pegel/protocol/record_batch",
     "client/pegel/protocol/messages",
-    "client/pegel/protocol/schema.py",
-    "client/pegel/security/scram.py",
-    "client/pegel/addons/locks/entries.py",
-    "client/pegel/addons/locks/places.py",
-    "client/pegel/addons/locks/session_clock.py",
-    "client/pegel/testing/suite/responses.py",
-    "client/pegel/testing/suite/causes.py",
-    "client/pegel/testing/suite/commits.py",
-    "client/pegel/testing/suite/control.py",
-    "client/pegel/testing/suite/data.py",
-    "client/pegel/testing/suite/deliveries.py",
-    "client/pegel/testing/suite/events.py",
-    "client/pegel/testing/suite/sequence_gaps.py",
-    "client/pegel/testing/suite/history.py",
-    "client/pegel/testing/suite/names.py",
-    "client/pegel/testing/suite/plan.py",
-    "client/pegel/testing/suite/sends.py",
-    "client/pegel/testing/suite/timeline.py",
-    "client/pegel/testing/suite/scheduling.py",
-    "client/pegel/runtime/ticks.py",
 ]
+# Any other module is a core if its docstring says so.
+SAYS_PURE = re.compile(r"\bPure\b|\b(module|core|code) is pure\b|^The pure\b|\bas (a )?pure\b")
 IMPURE_MODULES = {
     "asyncio", "concurrent", "multiprocessing", "os", "select", "selectors", "signal", "socket",
     "subprocess", "tempfile", "threading", "time", "uvloop",
@@ -502,14 +355,15 @@ def test_an_import_cycle_is_detected(tmp_path: Path, back: str) -> None:
 
 
 def _core_files() -> list[Path]:
-    found: list[Path] = []
-    for entry in CORES:
-        path = ROOT / entry
-        assert path.exists(), f"{entry} is listed as a core but does not exist"
-        found += files(path) if path.is_dir() else [path]
+    found = {
+        path for path in _all_sources() if SAYS_PURE.search(ast.get_docstring(nodes(path)[0]) or "")
+    }
+    for folder in PURE_FOLDERS:
+        assert (ROOT / folder).is_dir(), f"{folder} is listed as pure but does not exist"
+        found.update(files(ROOT / folder))
     # This file chooses between two pure implementations, once, when it is imported.
     found.remove(ROOT / "client/pegel/protocol/record_batch/kernel/__init__.py")
-    return found
+    return sorted(found)
 
 
 def test_cores_are_pure() -> None:

@@ -1,4 +1,4 @@
-"""Names and formats of the small files in Kafka's log directories, such as checkpoints."""
+"""Names and formats of the small files in Kafka's log directories, such as checkpoints. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The leader epoch cache of a log: the start offset of each leader epoch (KIP-101, KIP-279)."""
+"""The leader epoch cache of a log: the start offset of each leader epoch (KIP-101, KIP-279).
+
+This module is pure.
+"""
 
 from __future__ import annotations
 

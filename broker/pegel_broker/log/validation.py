@@ -1,4 +1,4 @@
-"""Validates clients' batches, and corrects what the client got wrong.
+"""Validates clients' batches, and corrects what the client got wrong. Pure.
 
 The client writes the header, and the broker relies on it for storing, finding and deleting records.
 So everything that the header says about the records is checked against them or computed from them,

@@ -1,4 +1,4 @@
-"""Requests to the replica manager and their results."""
+"""Requests to the replica manager and their results. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The rule for how long closing waits for records, commits and acknowledgements.
+"""The rule for how long closing waits for records, commits and acknowledgements. Pure.
 
 Closing goes on while brokers keep acknowledging, until the work's own timeout. If they acknowledge
 nothing, it waits that long only for work that the program still counts on, and otherwise for

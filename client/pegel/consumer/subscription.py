@@ -1,4 +1,4 @@
-"""The partitions that a consumer reads: the position of each, and what it needs next.
+"""The partitions that a consumer reads: the position of each, and what it needs next. Pure.
 
 A partition first needs an offset (found by time), then, after each leader change, a check that the
 new leader's log still contains what was read (KIP-320). Only then is it fetched.

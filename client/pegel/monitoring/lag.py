@@ -1,4 +1,4 @@
-"""Consumer lag: which records has a group not read, and when was the oldest of them written?
+"""Consumer lag: which records has a group not read, and when was the oldest of them written? Pure.
 
 The brokers' metrics, the exporter, the command line and the live page all follow this definition:
 

@@ -4,7 +4,7 @@ Sequence numbers count records per partition. A broker accepts a batch only if i
 number follows the last one, answers a duplicate with the original result, and expects 0 again after
 a higher epoch. Brokers check epochs per partition, and without transactions nothing links the
 partitions of a producer. So each partition has its own epoch here, and a problem in one does not
-affect the others.
+affect the others. This module is pure.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Chooses partitions: by key hash like every Kafka client, or sticky for records without a key.
 
 The hash is Kafka's own variant of murmur2 (``Utils.murmur2``), so that clients in any language
-write a key to the same partition.
+write a key to the same partition. This module is pure.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Kafka's mapping from a group or transactional id to a partition, so that its tools agree."""
+"""Kafka's mapping from a group or transactional id to a partition, so that its tools agree.
+
+This module is pure.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Declares messages: fields with their type and the versions that include them.
+"""Declares messages: fields with their type and the versions that include them. Pure.
 
 A message is a class whose fields are declared by the functions below::
 

@@ -1,4 +1,4 @@
-"""Aligns a node's periodic tasks, so that they wake it up together."""
+"""Aligns a node's periodic tasks, so that they wake it up together. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""SCRAM credentials (RFC 5802, RFC 7677) as Kafka stores them (KIP-84, KIP-554).
+"""SCRAM credentials (RFC 5802, RFC 7677) as Kafka stores them (KIP-84, KIP-554). Pure.
 
 A broker stores what it needs to verify a password: a salt, the number of iterations and two keys.
 The exchange of messages is implemented by the library `scramp`.

@@ -1,4 +1,4 @@
-"""How much of a Raft node's state is synced to its own disk, and how long a sync takes."""
+"""How much of a Raft node's state is synced to its own disk, and how long a sync takes. Pure."""
 
 from __future__ import annotations
 

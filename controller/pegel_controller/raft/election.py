@@ -1,4 +1,4 @@
-"""Elections: campaigns and votes.
+"""Elections: campaigns and votes. Pure.
 
 A voter is identified by its node id together with the id of its data directory (KIP-853). Each vote
 response includes the directory id, so the candidate can check it against the voter set.

@@ -1,4 +1,4 @@
-"""What a follower receives from its leader: entries and snapshots."""
+"""What a follower receives from its leader: entries and snapshots. Pure."""
 
 from __future__ import annotations
 

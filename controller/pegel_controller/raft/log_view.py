@@ -1,4 +1,4 @@
-"""The log as the Raft core sees it: the entries in memory that follow a snapshot.
+"""The log as the Raft core sees it: the entries in memory that follow a snapshot. Pure.
 
 Indexes start at 1. Entries up to ``snapshot_index`` are compacted; only the term of the last of
 them is still known. Committed entries must never be truncated, and any attempt to do so is an

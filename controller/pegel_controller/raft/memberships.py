@@ -1,4 +1,7 @@
-"""The memberships in a log: the newest one applies as soon as it is appended (section 4.1)."""
+"""The memberships in a log: the newest one applies as soon as it is appended (section 4.1).
+
+This module is pure.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Raft messages and their msgpack form: an array of the message type and its fields in order.
+"""Raft messages and their msgpack form: an array of the message type and its fields in order. Pure.
 
 A newer peer may add trailing fields, which are ignored. Fields that an older peer does not send get
 their defaults. Everything else about the format is checked.

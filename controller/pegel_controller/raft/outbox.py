@@ -1,4 +1,4 @@
-"""Effects that wait for the next Ready, and what earlier Readys contained."""
+"""Effects that wait for the next Ready, and what earlier Readys contained. Pure."""
 
 from __future__ import annotations
 

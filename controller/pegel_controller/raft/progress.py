@@ -1,4 +1,4 @@
-"""What a leader knows about one follower."""
+"""What a leader knows about one follower. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Majority arithmetic over the voters of one configuration.
+"""Majority arithmetic over the voters of one configuration. Pure.
 
 The membership changes by only one server at a time, so that any two quorums of consecutive
 configurations share a voter (Ongaro, 2014, section 4.1). Decisions therefore need a quorum of only

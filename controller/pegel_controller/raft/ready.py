@@ -1,4 +1,4 @@
-"""What the pure Raft core asks its shell to do, and in which order."""
+"""What the pure Raft core asks its shell to do, and in which order. Pure."""
 
 from __future__ import annotations
 

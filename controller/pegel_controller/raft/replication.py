@@ -1,4 +1,7 @@
-"""A leader's side of replication: appends, snapshots, commits, and transfers of leadership."""
+"""A leader's side of replication: appends, snapshots, commits, and transfers of leadership.
+
+This module is pure.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The current state of a server, and every transition."""
+"""The current state of a server, and every transition. Pure."""
 
 from __future__ import annotations
 

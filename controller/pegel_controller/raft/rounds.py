@@ -1,4 +1,7 @@
-"""Rounds of heartbeats: once a quorum answers, the leader may serve reads and trust its lease."""
+"""Rounds of heartbeats: once a quorum answers, the leader may serve reads and trust its lease.
+
+This module is pure.
+"""
 
 from __future__ import annotations
 

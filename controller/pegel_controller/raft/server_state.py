@@ -1,4 +1,4 @@
-"""One server's term, vote and log, and the messages that depend on them."""
+"""One server's term, vote and log, and the messages that depend on them. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One small class per state of a Raft node, with only the data that this state needs."""
+"""One small class per state of a Raft node, with only the data that this state needs. Pure."""
 
 from __future__ import annotations
 

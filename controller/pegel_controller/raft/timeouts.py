@@ -1,4 +1,4 @@
-"""How long a server waits for a silent leader, and for votes."""
+"""How long a server waits for a silent leader, and for votes. Pure."""
 
 from __future__ import annotations
 

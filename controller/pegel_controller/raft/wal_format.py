@@ -1,4 +1,4 @@
-"""Framing of write-ahead log records: 4-byte length, 4-byte CRC-32C, payload (big-endian).
+"""Framing of write-ahead log records: 4-byte length, 4-byte CRC-32C, payload (big-endian). Pure.
 
 The CRC also covers the length, so a damaged length is never used. This module does no I/O.
 """

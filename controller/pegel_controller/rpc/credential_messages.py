@@ -1,4 +1,4 @@
-"""RPC messages for changing SCRAM credentials (KIP-554); conventions as in `rpc.messages`."""
+"""RPC messages for changing SCRAM credentials (KIP-554); conventions as in `rpc.messages`. Pure."""
 
 from dataclasses import dataclass, field
 

@@ -1,4 +1,4 @@
-"""Messages of the controller RPC: one request and one response per method.
+"""Messages of the controller RPC: one request and one response per method. Pure.
 
 Each is sent as a msgpack array of its fields in this order (`to_wire`, `from_wire`); new fields are
 only ever appended, with a default. `error` is a Kafka error code (0 = none), `message` its text

@@ -1,4 +1,4 @@
-"""RPC messages for adding and removing voters (KIP-853); conventions as in `rpc.messages`."""
+"""RPC messages for adding and removing voters (KIP-853); conventions as in `rpc.messages`. Pure."""
 
 from dataclasses import dataclass
 

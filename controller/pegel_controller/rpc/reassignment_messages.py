@@ -1,4 +1,4 @@
-"""RPC messages for partition reassignments; conventions as in `rpc.messages`."""
+"""RPC messages for partition reassignments; conventions as in `rpc.messages`. Pure."""
 
 from dataclasses import dataclass
 

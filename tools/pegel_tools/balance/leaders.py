@@ -1,4 +1,4 @@
-"""Balances preferred leaders as evenly as the replicas allow, without copying any data."""
+"""Balances preferred leaders as evenly as the replicas allow, without copying any data. Pure."""
 
 from __future__ import annotations
 

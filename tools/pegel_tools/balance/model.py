@@ -1,4 +1,4 @@
-"""The input and output of the planner."""
+"""The input and output of the planner. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The planner's mutable state: which broker has which replica."""
+"""The planner's mutable state: which broker has which replica. Pure."""
 
 from __future__ import annotations
 

@@ -3,7 +3,7 @@
 A request produces ``Effects``. Replies are sent immediately. The records of a write are appended to
 the partition's log as one batch. Once the high watermark has passed that batch, the records are
 replayed and ``on_committed`` is called with the write. If the write fails, ``on_failed`` is called
-instead.
+instead. This module is pure.
 """
 
 from __future__ import annotations

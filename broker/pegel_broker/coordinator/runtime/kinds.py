@@ -1,4 +1,4 @@
-"""The kinds of coordinators, and the internal topic of each."""
+"""The kinds of coordinators, and the internal topic of each. Pure."""
 
 from __future__ import annotations
 

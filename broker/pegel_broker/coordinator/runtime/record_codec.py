@@ -1,4 +1,4 @@
-"""Encodes keys and values of internal topics: an int16 version, then Kafka's own schema."""
+"""Encodes keys and values of internal topics: an int16 version, then Kafka's own schema. Pure."""
 
 from __future__ import annotations
 

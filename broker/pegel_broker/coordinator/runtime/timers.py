@@ -1,4 +1,4 @@
-"""The deadlines of a state machine, in one heap."""
+"""The deadlines of a state machine, in one heap. Pure."""
 
 from __future__ import annotations
 

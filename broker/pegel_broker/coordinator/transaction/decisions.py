@@ -1,4 +1,4 @@
-"""Decides whether a producer may use a transactional id, with the same errors as Kafka."""
+"""Decides whether a producer may use a transactional id, with the same errors as Kafka. Pure."""
 
 from __future__ import annotations
 

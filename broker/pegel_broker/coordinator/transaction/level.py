@@ -1,4 +1,4 @@
-"""Whether this cluster supports transactions, and in which version (KIP-890)."""
+"""Whether this cluster supports transactions, and in which version (KIP-890). Pure."""
 
 from __future__ import annotations
 

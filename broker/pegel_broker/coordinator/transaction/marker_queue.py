@@ -1,4 +1,4 @@
-"""Transaction markers that have yet to be written, in a queue for each partition leader.
+"""Transaction markers that have yet to be written, in a queue for each partition leader. Pure.
 
 If a partition has no leader, or if the latest attempt to write its marker failed, the partition
 waits for ``sort``, which looks up the leader again. Partitions of deleted topics need no marker.

@@ -1,4 +1,4 @@
-"""The metadata of one transactional id, and every legal change to it.
+"""The metadata of one transactional id, and every legal change to it. Pure.
 
 The rules are those of Apache Kafka's TransactionMetadata (KIP-98, KIP-360, KIP-890). The code is
 pure: each change returns a new value, which takes effect once its record is committed.

@@ -1,4 +1,4 @@
-"""Limits and timeouts of transactions, from the broker's configuration."""
+"""Limits and timeouts of transactions, from the broker's configuration. Pure."""
 
 from __future__ import annotations
 

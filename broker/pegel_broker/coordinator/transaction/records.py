@@ -1,4 +1,4 @@
-"""The records of transactional ids in ``__transaction_state``, in exactly Kafka's format."""
+"""The records of transactional ids in ``__transaction_state``, in exactly Kafka's format. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The transaction coordinator's state machine: one partition of ``__transaction_state``.
+"""The transaction coordinator's state machine: one partition of ``__transaction_state``. Pure.
 
 A transaction ends in two steps. *Prepare* is the decision: once that record is committed nothing
 can change it, and the next coordinator continues with it. Then the leaders of all partitions write

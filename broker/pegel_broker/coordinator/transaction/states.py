@@ -1,4 +1,4 @@
-"""The states of a transactional id and the legal transitions, as in Apache Kafka."""
+"""The states of a transactional id and the legal transitions, as in Apache Kafka. Pure."""
 
 from __future__ import annotations
 

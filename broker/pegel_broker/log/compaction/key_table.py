@@ -1,4 +1,4 @@
-"""A hash table from keys to offsets that is packed into a fixed number of bytes.
+"""A hash table from keys to offsets that is packed into a fixed number of bytes. Pure.
 
 A ``dict`` takes about 180 bytes for a short key; this table takes the key's length plus about 11
 bytes. Keys are stored and compared whole. Apache Kafka stores their MD5 digests, so it removes a

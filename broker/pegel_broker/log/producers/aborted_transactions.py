@@ -1,4 +1,4 @@
-"""Aborted transactions of a log, which ``read_committed`` consumers have to skip.
+"""Aborted transactions of a log, which ``read_committed`` consumers have to skip. Pure.
 
 Each has an entry of 34 bytes. Entries are stored in the ``.txnindex`` file of the segment that
 contains the transaction's marker, in Apache Kafka's format. A log has all of them in memory.

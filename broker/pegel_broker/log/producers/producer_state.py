@@ -1,4 +1,4 @@
-"""Producer state of a log, for idempotent producers and transactions.
+"""Producer state of a log, for idempotent producers and transactions. Pure.
 
 The rules are Apache Kafka's (KIP-98, KIP-360, KIP-890). The last five batches of each producer are
 remembered: a batch equal to one of them is a duplicate, and any other must continue the sequence of

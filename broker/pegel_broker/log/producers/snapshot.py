@@ -1,4 +1,4 @@
-"""Producer snapshots: Kafka's ``.snapshot`` file, which also serves as a table in memory.
+"""Producer snapshots: Kafka's ``.snapshot`` file, which also serves as a table in memory. Pure.
 
 A producer gets a new id each time it starts, so a log may know millions of producers. As Python
 objects, they would take ten times the memory, and seconds to load or save. The entries of a

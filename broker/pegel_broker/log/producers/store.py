@@ -1,4 +1,4 @@
-"""Stores the producers of a log as a snapshot, plus the producers that have changed since.
+"""Stores the producers of a log as a snapshot, plus the producers that have changed since. Pure.
 
 The event loop never walks all producers. It freezes the store, which takes constant time. Another
 thread packs the frozen store into a new snapshot, and the event loop then adopts that snapshot.

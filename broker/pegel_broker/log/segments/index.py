@@ -1,4 +1,4 @@
-"""Reading and writing the entries of Kafka's sparse index files.
+"""Reading and writing the entries of Kafka's sparse index files. Pure.
 
 An offset index (``.index``) maps the last offset of a batch, relative to the segment's base offset,
 to the batch's byte position (two int32). A time index (``.timeindex``) maps the largest timestamp

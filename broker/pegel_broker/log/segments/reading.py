@@ -1,4 +1,4 @@
-"""Finds whole batches in a segment file, for fetches and timestamp lookups."""
+"""Finds whole batches in a segment file, for fetches and timestamp lookups. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The newest batches of a log, in memory: those not written yet, and some that just were."""
+"""The newest batches of a log, in memory: those not written yet, and some that just were. Pure."""
 
 from __future__ import annotations
 

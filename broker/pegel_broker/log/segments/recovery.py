@@ -1,4 +1,4 @@
-"""Recovery: finds the valid prefix of a segment, and tells a torn write from damage."""
+"""Recovery: finds the valid prefix of a segment, and tells a torn write from damage. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Decides which old segments retention removes."""
+"""Decides which old segments retention removes. Pure."""
 
 from __future__ import annotations
 

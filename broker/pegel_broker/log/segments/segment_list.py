@@ -1,4 +1,7 @@
-"""The segments and producer snapshots of a log. It touches no file, but returns what to remove."""
+"""The segments and producer snapshots of a log. It touches no file, but returns what to remove.
+
+This module is pure.
+"""
 
 from __future__ import annotations
 

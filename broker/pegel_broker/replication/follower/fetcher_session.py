@@ -1,4 +1,4 @@
-"""The follower's side of an incremental fetch session (KIP-227).
+"""The follower's side of an incremental fetch session (KIP-227). Pure.
 
 The leader remembers what it was asked for, so each request contains only the partitions that
 changed since the last one. ``fetch_session.py`` is the leader's side.

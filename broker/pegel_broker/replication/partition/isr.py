@@ -1,4 +1,7 @@
-"""In-sync replicas: a leader's view of each follower, and the rules for leaving and joining."""
+"""In-sync replicas: a leader's view of each follower, and the rules for leaving and joining.
+
+This module is pure.
+"""
 
 from __future__ import annotations
 

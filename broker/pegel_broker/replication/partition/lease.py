@@ -1,4 +1,4 @@
-"""The leader lease: until when, and for which partitions, this broker may accept writes."""
+"""The leader lease: until when, and for which partitions, this broker may accept writes. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The latest committed metadata that this broker has received, and effective configs."""
+"""The latest committed metadata that this broker has received, and effective configs. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Replicas whose metadata has changed and that wait to be updated.
+"""Replicas whose metadata has changed and that wait to be updated. Pure.
 
 A single entry of the metadata log can change thousands of partitions, for example by creating a
 large topic or fencing a broker. Applying that in one go would block the event loop, and with it

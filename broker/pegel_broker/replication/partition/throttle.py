@@ -1,4 +1,4 @@
-"""Replication throttling: KIP-73's quotas, and the automatic throttle of reassignments.
+"""Replication throttling: KIP-73's quotas, and the automatic throttle of reassignments. Pure.
 
 In-sync replicas are never throttled: writes wait for them.
 """

@@ -1,4 +1,4 @@
-"""Decodes Avro data with the schema it was written with, using Apache's own library.
+"""Decodes Avro data with the schema it was written with, using Apache's own library. Pure.
 
 That library is pure Python, so a record with ten thousand levels of nesting raises an exception.
 Compiled libraries would crash the process.

@@ -1,4 +1,7 @@
-"""Decodes Protobuf with the registry's compiled schema, or without field names if it has none."""
+"""Decodes Protobuf with the registry's compiled schema, or without field names if it has none.
+
+This module is pure.
+"""
 
 from __future__ import annotations
 

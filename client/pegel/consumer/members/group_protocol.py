@@ -1,4 +1,4 @@
-"""The data that members of a consumer group exchange: Kafka's subscriptions and assignments.
+"""The data that members of a consumer group exchange: Kafka's subscriptions and assignments. Pure.
 
 Brokers pass these bytes on without parsing them, so a client in any language can be the group's
 leader. Both formats are extended at the end (KIP-429 added owned partitions, KIP-792 the

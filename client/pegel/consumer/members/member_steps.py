@@ -1,4 +1,4 @@
-"""The steps that a member's state machine asks for, in both group protocols."""
+"""The steps that a member's state machine asks for, in both group protocols. Pure."""
 
 from __future__ import annotations
 

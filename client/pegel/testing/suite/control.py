@@ -1,4 +1,4 @@
-"""A request that the test itself inspects, and can answer."""
+"""A request that the test itself inspects, and can answer. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Translates a test's names for topics, groups, transactions and users to the cluster's.
+"""Translates a test's names for topics, groups, transactions and users to the cluster's. Pure.
 
 The schema says which fields are names (``Field.names``). In requests each gets a prefix, in
 responses the prefix is removed, and names without it belong to somebody else and are omitted.

@@ -1,4 +1,4 @@
-"""Turns responses into errors, and looks up request and error names."""
+"""Turns responses into errors, and looks up request and error names. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Refuses changes of shared state that make no sense, or for which there is no room."""
+"""Refuses changes of shared state that make no sense, or for which there is no room. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Transactions on shared state, and the sessions of the programs that use it.
+"""Transactions on shared state, and the sessions of the programs that use it. Pure.
 
 A session ends when it has not been renewed for its time to live. Renewals are not in the metadata
 log: a new active controller gives each session its full time again, so none ends too early.

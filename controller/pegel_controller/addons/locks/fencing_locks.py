@@ -1,4 +1,4 @@
-"""The locks that topics name in ``fencing.lock``."""
+"""The locks that topics name in ``fencing.lock``. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How much shared state there can be, and how fast it may change.
+"""How much shared state there can be, and how fast it may change. Pure.
 
 Every change goes through the metadata log, where elections of partitions come first, and every node
 keeps everything in memory.

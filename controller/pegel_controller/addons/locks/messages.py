@@ -1,4 +1,4 @@
-"""RPC messages about shared state; conventions as in `rpc.messages`.
+"""RPC messages about shared state; conventions as in `rpc.messages`. Pure.
 
 `principal` is the client on whose behalf a broker asks; only the one who opened a session may use
 it. "" may use any: there is no authorizer, or it is a super user.

@@ -1,4 +1,4 @@
-"""Who has a lock or an election in shared state."""
+"""Who has a lock or an election in shared state. Pure."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The records of shared state in the metadata log; conventions as in `metadata.records`."""
+"""The records of shared state in the metadata log; conventions as in `metadata.records`. Pure."""
 
 from dataclasses import field
 

@@ -2,7 +2,7 @@
 
 The data model is that of etcd v3. Each change that has an effect raises the revision. An entry that
 belongs to a session is deleted with it. Part of the metadata image: immutable, and a change copies
-little of it, however many keys there are.
+little of it, however many keys there are. This module is pure.
 """
 
 from __future__ import annotations

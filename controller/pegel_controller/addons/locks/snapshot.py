@@ -1,4 +1,4 @@
-"""Reads shared state from a metadata snapshot, and checks the type of every value."""
+"""Reads shared state from a metadata snapshot, and checks the type of every value. Pure."""
 
 from __future__ import annotations
 

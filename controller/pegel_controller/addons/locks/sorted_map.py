@@ -1,4 +1,4 @@
-"""An immutable map in the order of its keys; a change copies a small part of it.
+"""An immutable map in the order of its keys; a change copies a small part of it. Pure.
 
 The items are in blocks of limited size, so that a change of a map with 10,000 items copies some
 hundred references instead of all of them. Everything else is shared with the map before.

@@ -1,4 +1,7 @@
-"""Transactions on shared state, as in etcd: compare some entries, then do one thing or another."""
+"""Transactions on shared state, as in etcd: compare some entries, then do one thing or another.
+
+This module is pure.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """An immutable queue of numbered items: added at the end, dropped at the start, read from any.
 
 Copying a reference touches its object, which is rarely in a cache. So most changes copy only the
-newest or the oldest few items.
+newest or the oldest few items. This module is pure.
 """
 
 from __future__ import annotations

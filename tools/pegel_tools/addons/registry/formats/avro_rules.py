@@ -1,4 +1,4 @@
-"""Whether one Avro schema can read what another wrote, and if not, what to change.
+"""Whether one Avro schema can read what another wrote, and if not, what to change. Pure.
 
 The verdict is that of ``avro.compatibility``, a port of Java's ``SchemaCompatibility``. Its
 messages name neither fields nor remedies, so ``_Explainer`` follows its verdicts to their causes.
