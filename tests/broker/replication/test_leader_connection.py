@@ -14,7 +14,7 @@ class Follower:
     def __init__(self):
         world = SimpleNamespace(clock=RealClock(), random=None)
         self.leader = LeaderConnection(1, world, SimpleNamespace(node_id=2))
-        self.leader._connection = SimpleNamespace()
+        self.leader._connection = SimpleNamespace(partial_bytes=0)
 
     async def times_late(self, answered_after, held_for):
         loop, late = asyncio.get_running_loop(), []
@@ -39,3 +39,11 @@ async def test_a_short_wait_after_a_long_one_has_its_own_deadline():
 
 async def test_the_connection_is_doubted_again_and_again_until_the_response_is_complete():
     assert await Follower().times_late(31, held_for=0) == 15
+
+
+async def test_a_response_is_not_late_while_its_bytes_keep_arriving():
+    follower, loop = Follower(), asyncio.get_running_loop()
+    for second in range(1, 30):
+        loop.call_later(second, setattr, follower.leader._connection, "partial_bytes", second)
+    assert await follower.times_late(29.5, held_for=0) == 0
+    assert await follower.times_late(5, held_for=0) == 1

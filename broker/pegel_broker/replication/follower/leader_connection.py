@@ -36,8 +36,9 @@ class LeaderConnection:
         self._connection: Connection | None = None
         self._awaited: asyncio.Future[Answer] | None = None
         self._version = 0  # of Fetch
-        # The awaited response is late at the deadline.
+        # The awaited response is late at the deadline, unless more of its bytes have arrived.
         self._deadline = self._alarm_deadline = 0.0
+        self._received = 0
         # Timers are expensive, so one serves all requests. It may fire before the deadline.
         self._alarm = Alarm(self._now)
 
@@ -89,7 +90,7 @@ class LeaderConnection:
         Returns None if the request was abandoned. Raises ``ConnectionFailedError``.
         """
         began, self._awaited, self._on_late = self._now(), answer, on_late
-        self._deadline = began + held_for + self._link.patience
+        self._deadline, self._received = began + held_for + self._link.patience, 0
         if self._deadline < self._alarm.at:
             self._set_alarm()
         try:
@@ -112,12 +113,18 @@ class LeaderConnection:
         self._alarm.set(self._deadline, self._on_timer)
 
     def _on_timer(self) -> None:
-        """Doubt the connection for as long as the response is late."""
+        """Doubt the connection for as long as the response is late, and makes no progress.
+
+        A slow link pauses between bursts of data. A new connection would win during such a pause,
+        and a large response would start again each time.
+        """
         if self._on_late is None or self._connection is None:
             return
         if self._deadline <= self._alarm_deadline:
-            self._link.doubt()
-            self._on_late()
+            if self._connection.partial_bytes <= self._received:
+                self._link.doubt()
+                self._on_late()
+            self._received = self._connection.partial_bytes
             self._deadline = self._now() + self._link.patience
         self._set_alarm()
 
