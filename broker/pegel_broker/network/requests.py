@@ -39,6 +39,7 @@ OWN_TURN_BYTES: Final = 40 << 10
 # quicker than handling, so a burst would pile up, with megabytes of objects for each request.
 MAX_POSTPONED = 8
 
+_API_VERSIONS: Final = int(ApiKey.API_VERSIONS)
 _PRODUCE: Final = int(ApiKey.PRODUCE)
 _SASL_HANDSHAKE: Final = int(ApiKey.SASL_HANDSHAKE)
 
@@ -186,6 +187,9 @@ class RequestReader:
         channel, metering, session = self._channel, self._shared.metering, self._login.session
         if session is None and header.api_key == _SASL_HANDSHAKE:
             session = self._login.meet_broker(message, channel.peer)
+        elif session is None and not channel.is_low_priority and header.api_key != _API_VERSIONS:
+            # A client that has claimed to be a node keeps its priority only in order to log in.
+            channel.is_low_priority = not channel.is_follower
         request = Request(
             self._broker,
             message,

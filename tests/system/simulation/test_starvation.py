@@ -15,6 +15,7 @@ from pegel.cluster.network.connection import Connection
 from pegel.errors import ConnectionFailedError
 from pegel.protocol.messages.describe_cluster import DescribeClusterRequest
 from pegel.runtime import encryption
+from pegel.security.tls import client_contexts
 from pegel_broker.network.listener import ClientListener
 from pegel_broker.node.broker_part import BrokerPart
 
@@ -155,3 +156,23 @@ def test_a_handshake_does_not_time_out_while_it_waits_for_its_turn(monkeypatch):
         assert not all(task.done() for task in crowd)
         told.cluster.advance(16.0)
         assert not any(task.result().closed for task in crowd)
+
+
+def test_a_client_that_claims_to_be_a_node_has_no_priority_for_its_work():
+    with crowded(0) as (told, _):
+        context = client_contexts(starvation.TLS)()
+        context.set_alpn_protocols([encryption.NODE_PROTOCOL])
+        machine = told.cluster.new_machine("pretender")
+        loop = machine.new_loop()
+        below = machine.new_world(loop).network
+        network = encryption.EncryptedNetwork(below, to_connect=lambda: context)
+        opening = Connection.open(network, machine.clock, "n1", CLIENT_PORT)
+        connection = told.cluster.complete(loop, opening, 10.0)
+        (accepted,) = (
+            called.get_protocol().get_protocol()
+            for caller, called in told.cluster.network.connections.values()
+            if caller.host == "pretender"
+        )
+        assert not accepted.is_low_priority, "a broker would log in next"
+        told.cluster.complete(loop, connection.request(DescribeClusterRequest()), 10.0)
+        assert accepted.is_low_priority
