@@ -13,7 +13,7 @@ from dataclasses import replace
 from pegel.errors import error_name
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
-from pegel.runtime.log_events import Event
+from pegel.runtime.log_events import Event, LogLimit
 from pegel.runtime.ticks import next_tick
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
 from pegel_broker.membership.load_meter import LoadMeter
@@ -83,6 +83,7 @@ class BrokerSession:
         self.caught_up = asyncio.Event()
         self._world = world
         self._load_meter = LoadMeter(world)
+        self._log_limit = LogLimit(world.clock.monotonic)
         self._channel = channel
         self._get_registration = registration
         self._interval = interval
@@ -343,6 +344,9 @@ class BrokerSession:
         self._silence = loop.call_later(HEARTBEAT_LATE_AFTER, self._on_no_response)
 
     def _on_no_response(self) -> None:
+        if self._log_limit.due("late") is not None:
+            silence = self.unanswered_for()
+            _log.info("heartbeat is late: no active controller answered for %.1f s", silence)
         load = self._load_meter.read()
         self.was_starved |= load.waiting > max(load.running, BUSY_PERCENT)
         self._channel.doubt()

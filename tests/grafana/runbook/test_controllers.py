@@ -84,7 +84,7 @@ def test_no_controller_can_reach_another(trial: Trial, cuttable: Scene) -> None:
     "PegelFencedBrokers",
     look={
         "journalctl -u pegel | grep 'fenced '": r" fenced broker={BROKER} reason=hung ",
-        "journalctl -u pegel | grep 'heartbeat failed'": "no active controller answered",
+        "journalctl -u pegel | grep heartbeat": "no active controller answered",
     },
 )
 def test_a_broker_cannot_reach_the_controllers(trial: Trial, cuttable: Scene) -> None:
@@ -96,7 +96,7 @@ def test_a_broker_cannot_reach_the_controllers(trial: Trial, cuttable: Scene) ->
     trial.names(cuttable.cluster.active_controller(), BROKER=cut_off)
     trial.look("journalctl -u pegel | grep 'fenced ")
     trial.names(cut_off)
-    trial.look("journalctl -u pegel | grep 'heartbeat failed'")
+    trial.look("journalctl -u pegel | grep heartbeat")
     network(cuttable).heal()
     trial.clears()
 
