@@ -1,7 +1,8 @@
 """One read of the program: notes what it has processed, then waits for its next records.
 
-Every way of reading ends up in ``Poller._poll``. A ``reader`` is one loop over the consumer, or
-``BY_HAND`` for explicit calls. ``ends`` is a deadline on the event loop's clock.
+Every way of reading ends up in ``Poller._poll``. A ``reader`` identifies one ``for`` loop over the
+consumer, or is ``BY_HAND`` for calls such as ``next_batch``. ``ends`` is a deadline on the event
+loop's clock.
 """
 
 from __future__ import annotations
@@ -111,9 +112,14 @@ class Poller(Generic[K, V]):
         *,
         across: bool = False,
     ) -> ConsumerBatch[K, V] | None:
-        """Wait for a batch. For ``records`` and ``across``, see ``FetchBuffer.is_filling``."""
+        """Count the previous read's records as processed, and wait for the next batch.
+
+        Args:
+            records: while a backlog is being fetched, wait briefly until this many have arrived.
+            across: count those records over all partitions, instead of in one.
+        """
         if (pause := self._turns.pause()) is not None:
-            await asyncio.sleep(pause)
+            await asyncio.sleep(pause)  # so that heartbeats and fetches run during a backlog
         group, buffer = self._group, self._buffer
         self._progress.come_back(reader)
         if group is not None:
@@ -152,7 +158,8 @@ class Poller(Generic[K, V]):
     def _batch_if_allowed(self, reader: object, take: _Take) -> ConsumerBatch[K, V] | None:
         """Return a batch if the reader may have one now. Errors come before any backlog."""
         group, buffer = self._group, self._buffer
-        for rest in self._progress.take_rests():  # also those of another task that was waiting
+        # The unread rest of an interrupted batch comes first, even if another task had that batch.
+        for rest in self._progress.take_rests():
             buffer.put_back(*rest)
         if group is not None and group.failure is not None:  # others may own the partitions now
             raise group.failure.with_traceback(None)

@@ -1,9 +1,9 @@
 """The hand-over of partitions between a group and the program, as a pure state machine.
 
 A partition changes hands only while the program is at rest: it has come back for more records, so
-it has processed the earlier ones, and they can be committed. Four small machines say where things
-stand, and ``TRANSITIONS`` lists all that can happen to them. ``HandOverRunner`` does the waiting,
-runs the rebalance callbacks and sends the commits.
+it has processed the earlier ones, and they can be committed. The state has four parts: ``Stage``,
+``Program``, ``Callback`` and ``Gathered``. ``TRANSITIONS`` lists every legal change of each part.
+``HandOverRunner`` does the waiting, runs the rebalance callbacks and sends the commits.
 """
 
 from __future__ import annotations
@@ -42,16 +42,20 @@ class Callback(StrEnum):
 class Gathered(StrEnum):
     """What has become of the records that the program gathers in order to store them later.
 
-    An ``on_revoked`` or ``on_lost`` that ends early may have dropped records of any partition.
+    Such a program collects the records of several reads, and stores them in ``on_revoked``. If that
+    callback or ``on_lost`` fails or is cancelled, it may have dropped records of any partition.
     """
 
     INTACT = auto()
-    IN_DOUBT = auto()  # The program has the error. If it reads on, it has dealt with its records.
-    IN_DOUBT_UNREPORTED = auto()  # The program may have taken a cancellation for an empty read.
+    # The program has received an error. If it reads on, it is trusted to have handled its records.
+    IN_DOUBT = auto()
+    # The callback was cancelled, as by ``asyncio.wait_for``. To the program, that may look like a
+    # read without records, so its next read has to raise an error.
+    IN_DOUBT_UNREPORTED = auto()
 
 
 class Event(StrEnum):
-    """What can happen to one of the machines."""
+    """What can happen to one part of the state."""
 
     HAND_OVER_BEGAN = auto()
     GRACE_PERIOD_ENDED = auto()
