@@ -34,6 +34,13 @@ def test_while_a_node_is_down_no_other_can_be_lost():
     assert losses == [Loss(1, quorum=True, topics=["t"]), Loss(2, quorum=True, topics=["t"])]
 
 
+def test_a_controller_that_a_new_leader_has_not_heard_is_not_said_to_lack_entries():
+    """The former leader may have nearly all entries, and only be frozen."""
+    elected = quorum(voter(1), voter(2), voter(3, end=1, heard=NOW - 2_000, caught_up=-1))
+    (problem,) = quorum_problems(elected)
+    assert "it has not confirmed 99 of 100 entries" in problem.text
+
+
 def test_a_controller_that_lags_does_not_count_as_a_vote():
     """Although it responds; one that has yet to store the newest entries does count."""
     empty = quorum(voter(1), voter(2, end=99, caught_up=NOW - 100), voter(3, end=0, caught_up=-1))

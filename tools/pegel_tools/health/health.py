@@ -275,8 +275,8 @@ def _lagging_controllers(quorum: QuorumDescription) -> list[Problem]:
     return [
         Problem(
             Health.DEGRADED,
-            f"controller {node_id} does not catch up with the metadata log (it lacks {lag:,} of "
-            f"{quorum.high_watermark:,} entries), so the quorum cannot rely on it",
+            f"controller {node_id} does not catch up with the metadata log (it has not confirmed "
+            f"{lag:,} of {quorum.high_watermark:,} entries), so the quorum cannot rely on it",
             "pegel cluster quorum",
             "controller behind",
             {"controller": node_id, "lag": lag},
