@@ -41,7 +41,7 @@ class ConnectionFailedError(PegelError):
     """
 
     shut_out = False
-    _names_addresses = False  # whether the message lists the brokers that were tried
+    _attempts = ""  # if no broker answered: which ones were tried, and the last error
     default_code = ErrorCode.NETWORK_EXCEPTION
     default_retriable = True
 

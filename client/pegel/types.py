@@ -39,7 +39,10 @@ def as_partition(given: object) -> TopicPartition:
         case [str(topic), SupportsIndex() as partition] if not isinstance(partition, bool):
             # ``SupportsIndex`` also accepts NumPy integers.
             return TopicPartition(topic, partition.__index__())
-    raise TypeError(f"a partition must be a pair, (topic, number), not {given!r:.100}")
+    wrong = f"a partition must be a pair, (topic, number), not {given!r:.100}"
+    if isinstance(given, list | set | tuple) and all(isinstance(each, tuple) for each in given):
+        wrong += "; give each partition as an argument of its own, as in pause(*partitions)"
+    raise TypeError(wrong)
 
 
 def check_topic_name(name: object) -> None:

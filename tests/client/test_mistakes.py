@@ -37,6 +37,12 @@ def test_a_partition_that_is_not_a_pair(wrong: object) -> None:
         as_partition(wrong)
 
 
+@pytest.mark.parametrize("several", [[("t", 0)], {("t", 0)}, (("t", 0), ("t", 1)), []])
+def test_partitions_in_one_argument(several) -> None:
+    with pytest.raises(TypeError, match=r"an argument of its own, as in pause\(\*partitions\)"):
+        AsyncClient().consumer(partitions=[("t", 0), ("t", 1)]).pause(several)
+
+
 def test_a_partition_with_a_number_that_is_no_int() -> None:
     class Number:  # as in NumPy
         def __index__(self) -> int:

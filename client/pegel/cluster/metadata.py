@@ -265,13 +265,13 @@ class Metadata:
 
     def no_answer(self, waited: float) -> ConnectionFailedError:
         """The error for a caller that waited this many seconds for any broker."""
-        why = "" if self.trouble is None else f": {self.trouble}"
-        are_named = (
-            isinstance(self.trouble, ConnectionFailedError) and self.trouble._names_addresses
-        )
-        tried = "" if are_named else f"; tried {self._addresses()}"
+        if isinstance(self.trouble, ConnectionFailedError) and self.trouble._attempts:
+            attempts = self.trouble._attempts
+        else:
+            why = "" if self.trouble is None else f": {self.trouble}"
+            attempts = f"tried {self._addresses()}{why}"
         within = span(max(waited, 0))
-        return ConnectionFailedError(f"no broker answered within {within}{tried}{why}")
+        return ConnectionFailedError(f"no broker answered within {within}; {attempts}")
 
     def stays_out(self, refusals: int) -> bool:
         """Whether to give up after this many refusals; only if no broker has ever responded."""

@@ -116,3 +116,14 @@ async def test_partitions_lost_while_they_are_being_added_are_reported_as_lost()
                 with suppress(AuthorizationError):
                     await drain(consumer, got, 40)
             assert told == ["assigned 4", "lost 4", "assigned 4"]
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+async def test_a_consumer_says_why_it_could_not_leave(protocol, caplog) -> None:
+    async with connected() as (cluster, client), member(client, group_protocol=protocol) as reader:
+        await reader.wait_for_assignment()
+        for broker in cluster.brokers.values():
+            broker.hung = True
+        await reader.close(timeout=0.4)
+    (warning,) = (text for text in caplog.messages if "could not leave the group" in text)
+    assert "did not answer" in warning

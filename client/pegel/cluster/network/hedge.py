@@ -49,10 +49,9 @@ async def ask_hedged(
                 if too_old and last_error is not None:
                     raise last_error
                 tried = ", ".join(str(e) for e in candidates[:5])
-                nobody = ConnectionFailedError(
-                    f"no broker answers; tried {tried}; last error: {last_error}"
-                )
-                nobody.shut_out, nobody._names_addresses = shut_out, True
+                attempts = f"tried {tried}; last error: {last_error}"
+                nobody = ConnectionFailedError(f"no broker answers; {attempts}")
+                nobody.shut_out, nobody._attempts = shut_out, attempts
                 raise nobody
             silent = any(endpoint not in failed for endpoint in running.values())
             done, _ = await asyncio.wait(

@@ -43,7 +43,7 @@ from pegel.consumer.members.modern_member import ModernMember
 from pegel.consumer.reading.progress import Progress
 from pegel.consumer.subscription import Subscription
 from pegel.consumer.topics import Topics
-from pegel.errors import CommitFailedError, GroupError, PegelError, in_words
+from pegel.errors import CommitFailedError, GroupError, PegelError
 from pegel.metrics.clients import ConsumerStats
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.limited_log import LimitedLog
@@ -294,7 +294,7 @@ class GroupSession:
                 "group %r: this consumer could not leave the group, so its partitions are "
                 "reassigned only after its session has timed out: %s",
                 self._context.group,
-                in_words(error),
+                str(error) or "the coordinator did not answer in time",
             )
         else:
             _log.info("group %r: left, because the consumer was closed", self._context.group)

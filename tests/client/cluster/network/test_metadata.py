@@ -312,6 +312,16 @@ async def test_an_error_shows_the_whole_timeout_and_not_the_rest_of_it() -> None
             await cluster.metadata.topic("t", timeout=0.4)
 
 
+async def test_an_error_says_only_once_that_no_broker_answered() -> None:
+    async with connected() as (fake, cluster):
+        fake.script(ApiKey.METADATA, *[Fault.DROP] * 1_000)
+        with pytest.raises(ConnectionFailedError, match="no broker answers; tried"):
+            await cluster.metadata.refresh()
+        text = str(cluster.metadata.no_answer(1))
+        assert text.startswith("no broker answered within 1 s; tried ")
+        assert text.count("no broker") == text.count("last error") == 1
+
+
 async def test_an_error_from_a_broker_is_reported_rather_than_a_final_timeout() -> None:
     async with connected() as (fake, cluster):
         fake.script(ApiKey.LIST_OFFSETS, *[ErrorCode.KAFKA_STORAGE_ERROR] * 1_000)
