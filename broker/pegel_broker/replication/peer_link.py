@@ -86,6 +86,10 @@ class PeerLink:
             self._renew(self._connection)
 
     def on_response(self, took: float) -> None:
+        """End any doubt: a busy loop may have read the response just before the doubt arose."""
+        if self._renewal is not None and self._connection and not self._connection.closed:
+            self._renewal.cancel()
+            self._renewal = None
         if took < LATE_AFTER / 2:
             self.patience = LATE_AFTER
 

@@ -179,9 +179,9 @@ class ControllerChannel:
         if connection is not None:
             self._doubted = connection
             self._disconnected()
-            connection.next_bytes().add_done_callback(partial(self._on_heard, connection))
+            connection.next_bytes().add_done_callback(lambda _: self._on_heard(connection))
 
-    def _on_heard(self, connection: RpcConnection, _heard: asyncio.Future[None]) -> None:
+    def _on_heard(self, connection: RpcConnection) -> None:
         if connection is self._doubted:
             self._doubted = None
             self._use(connection)
@@ -259,6 +259,8 @@ class ControllerChannel:
                     lost = error.with_traceback(None)
                     await asyncio.sleep(0)
                 else:
+                    # A busy loop may have read this response just before the doubt arose.
+                    self._on_heard(connection)
                     if self._connection is connection:
                         self._served = True
                     return response_type.from_wire(answer)

@@ -137,6 +137,19 @@ async def test_requests_rejected_by_a_controller_are_sent_to_the_next_one() -> N
     assert await call == m.CreateTopicsResponse()
 
 
+async def test_a_response_that_was_read_just_before_a_doubt_ends_it() -> None:
+    """Otherwise the next heartbeat would wait for a new connection."""
+    led = Led()
+    wire = led.connect()
+    call = asyncio.create_task(led.channel.call("create_topics", CREATE, 20.0))
+    await asyncio.sleep(0)
+    frame = encode_frame(Kind.RESPONSE, 1, "create_topics", m.CreateTopicsResponse().to_wire())
+    wire.on_frame(memoryview(frame)[4:])
+    led.channel.doubt()
+    await call
+    assert await led.channel.finds_leader(0.0)
+
+
 async def test_a_change_is_retried_with_its_id_if_the_controller_remembers_ids() -> None:
     """But not with one of an older release, which would execute it again."""
     led = Led()

@@ -102,6 +102,18 @@ def test_a_request_waits_for_a_slow_broker_but_not_for_a_dead_connection():
         assert told.cluster.now - began < 2.1
 
 
+def test_a_response_that_was_read_just_before_a_doubt_ends_it():
+    async def doubt_in_vain():
+        link = node(told, 1).broker.peers._link(4, DescribeClusterRequest.api_key)
+        before = await link.get()
+        link.doubt()
+        link.on_response(2.0)
+        return await link.get() is before
+
+    with story(shape=PATIENT) as told:
+        assert told.cluster.complete(told.cluster.nodes[1].loop, doubt_in_vain(), 5.0)
+
+
 def test_a_request_stops_waiting_for_a_broker_that_is_fenced():
     with story(shape=Shape(nodes=4)) as told:
         ask(told, 1, 4)
