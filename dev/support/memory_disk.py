@@ -26,7 +26,7 @@ from pegel.runtime.disk import (
 class MemoryNode:
     """An inode: ``data`` is what processes see, ``durable`` what survives a power loss."""
 
-    __slots__ = ("allocated", "changed_ms", "data", "durable", "identity")
+    __slots__ = ("allocated", "changed_ms", "data", "durable", "identity", "origin")
 
     def __init__(self) -> None:
         self.changed_ms = 0
@@ -34,6 +34,7 @@ class MemoryNode:
         self.durable = b""
         self.allocated = 0  # bytes allocated beyond its size
         self.identity = ""  # chosen when it is first asked for
+        self.origin = object()  # the same for the node that replaces this one after a power loss
 
 
 class MemoryFile:
@@ -193,6 +194,7 @@ class MemoryDisk:
                 kept = bytes(node.data[: random.randint(len(kept), len(node.data))])
             fresh = MemoryNode()
             fresh.changed_ms, fresh.identity = node.changed_ms, node.identity
+            fresh.origin = node.origin
             fresh.data = bytearray(kept)
             fresh.durable = kept
             self.files[path] = fresh

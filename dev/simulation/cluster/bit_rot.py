@@ -13,7 +13,6 @@ from random import Random
 from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.faults import later
 from dev.simulation.cluster.plan import FAULTS_FOR
-from dev.support.memory_disk import MemoryNode
 from pegel.protocol.record_batch.batch import HEADER_SIZE, iter_batches
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.segments.segment import Segment
@@ -69,7 +68,7 @@ class _Flip:
     node_id: int
     key: tuple[str, int]
     path: str
-    file: MemoryNode
+    origin: object  # see ``MemoryNode``
     position: int
     value: int
     original: int
@@ -115,16 +114,15 @@ class BitRot:
         segment, part = r.choice(log.segments), r.choice(PARTS)
         path = segment.path(part if part.startswith(".") else ".log")
         file = cluster.nodes[n].disk.files.get(path)
-        if file is None or any(flip.file is file for flip in self.flips):
+        if file is None or any(flip.origin is file.origin for flip in self.flips):
             return
         if positions := _positions(log, bytes(file.data), part):
             at = r.choice(positions)
             original = file.data[at]
             file.data[at] ^= 1 << r.randrange(8)
             file.durable = bytes(file.data)
-            self.flips.append(
-                _Flip(n, (log.topic, log.partition), path, file, at, file.data[at], original)
-            )
+            key = log.topic, log.partition
+            self.flips.append(_Flip(n, key, path, file.origin, at, file.data[at], original))
             self.kinds.update([part, *_kinds_of(log, segment)])
             cluster.rotten.setdefault(n, set()).add(log.folder)
             cluster.note(f"FAULT a bit of the {part} flips at n{n}: {path}, byte {at}")
@@ -145,8 +143,9 @@ class BitRot:
                 self.kinds["last copy"] += 1
                 machine = cluster.nodes[flip.node_id]
                 machine.kill()
-                flip.file.data[flip.position] = flip.original
-                flip.file.durable = bytes(flip.file.data)
+                file = machine.disk.files[flip.path]
+                file.data[flip.position] = flip.original
+                file.durable = bytes(file.data)
                 cluster.scheduler.after(0.1, machine.start_if_wanted)
 
     def left(self) -> list[str]:
@@ -159,7 +158,8 @@ class BitRot:
 
     def _is_there(self, flip: _Flip) -> bool:
         machine = self._cluster.nodes[flip.node_id]
-        if machine.disk.files.get(flip.path) is not flip.file:
+        file = machine.disk.files.get(flip.path)
+        if file is None or file.origin is not flip.origin:
             return False
         replicas = machine.node and machine.node.replicas
         if replicas and (replica := replicas.replica(*flip.key)):
@@ -167,7 +167,7 @@ class BitRot:
             active = replica.log.segments[-1]
             if flip.path in {active.path(".index"), active.path(".timeindex")}:
                 return False
-        return flip.file.data[flip.position : flip.position + 1] == bytes([flip.value])
+        return file.data[flip.position : flip.position + 1] == bytes([flip.value])
 
 
 def _positions(log: PartitionLog, data: bytes, part: str) -> list[int]:
