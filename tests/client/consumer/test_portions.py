@@ -12,7 +12,7 @@ from pegel import AsyncClient, TopicPartition
 from pegel.cluster import request_splitting
 from pegel.cluster.request_splitting import AT_ONCE, in_portions
 from pegel.consumer.fetching import fetch_session
-from pegel.producer import sender
+from pegel.producer import plan
 from pegel.protocol import codec
 
 PARTITIONS = 10
@@ -30,7 +30,7 @@ async def test_a_client_with_more_partitions_than_fit_into_a_request(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Otherwise the broker closes the connection, again and again."""
-    for module in (request_splitting, fetch_session, sender):
+    for module in (request_splitting, fetch_session, plan):
         monkeypatch.setattr(module, "AT_ONCE", 3)
     monkeypatch.setattr(fetch_session, "_FORGOTTEN_AT_ONCE", 1)
     for key in codec.MORE_REQUEST_ELEMENTS:

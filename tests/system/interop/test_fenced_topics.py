@@ -67,7 +67,9 @@ def header(token: int) -> list[tuple[str, bytes]]:
 def test_pegels_client(cluster: LocalCluster, topic: str, tokens: tuple[int, int]) -> None:
     old, new = tokens
     with pegel.Client(cluster.bootstrap) as client:
-        with pytest.raises(pegel.RecordFencedError, match=f"too late.*the token {old} is not that"):
+        with pytest.raises(
+            pegel.RecordFencedError, match=f"was fenced: the token {old} is not that"
+        ):
             client.send(topic, b"late", headers=header(old))
         with pytest.raises(pegel.BrokerError) as without:
             client.send(topic, b"without a token")

@@ -33,7 +33,7 @@ def test_the_ranking_has_the_clients_that_are_busiest_now():
         table.attach(f"old-{number}").requests = 1000 * number
     first = ranking(table, d.client_requests, 1000, top)
     assert first == {f"old-{number}": number for number in range(90, 100)}
-    table.attach("new").requests = 3 * WINDOW
+    table.attach("new").requests = round(3 * WINDOW)
     assert ranking(table, d.client_requests, 1000 + WINDOW, top) == {"new": 3}
 
 

@@ -98,7 +98,7 @@ async def test_nobody_waits_for_himself() -> None:
         client.lock("x") as outer,
         client.lock("y"),
     ):
-        with pytest.raises(LockError, match="owner of the lock 'x' already"):
+        with pytest.raises(LockError, match="already holds the lock 'x'"):
             async with client.lock("x"):
                 raise AssertionError
         outer.check()

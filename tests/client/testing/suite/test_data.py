@@ -24,7 +24,7 @@ def test_each_kind_of_file() -> None:
 def test_what_is_no_record_is_told() -> None:
     with pytest.raises(PegelError, match="line 2"):
         records("a.jsonl", b'{"value": 1}\nnonsense\n')
-    with pytest.raises(ValueError, match="no column 'shop', but customer, euros"):
+    with pytest.raises(ValueError, match="no column 'shop', only customer, euros"):
         records("a.csv", b"customer,euros\n", "shop")
     with pytest.raises(ValueError, match=r"only a \.csv file has columns"):
         records("a.jsonl", b"", "shop")

@@ -124,7 +124,7 @@ def test_a_worker_that_hangs_has_jobs_of_a_partition_that_others_have_too() -> N
 def test_a_new_coordinator_does_not_know_yet_who_is_alive() -> None:
     unheard = replace(ALIVE, was_heard=False)
     (found,) = explain((A, B), lag(5, 60), m1=unheard, m2=ALIVE)[:1]
-    assert "in charge for 2 s, and has not heard worker a at ::1 yet; ask again" in found
+    assert "in charge for 2 s, and has not heard from worker a at ::1 yet; ask again" in found
     found = explain((A, B), lag(5, 60), m1=replace(HANGS, was_heard=False), m2=ALIVE)[0]
     assert found.startswith("worker a at ::1 was killed, hangs or is cut off")
 
