@@ -35,7 +35,9 @@ _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
 # Tests that expect a result which has been changed on purpose since, each with the reason.
 OUTDATED: dict[str, str] = {}
 # Helpers of the release that are wrong, each with the reason. Today's files take their place.
-REPLACED: dict[str, str] = {}
+REPLACED: dict[str, str] = {
+    "dev/support/memory_disk.py": "the internal interface of disks has a new method, `identity`",
+}
 
 
 def public_names(release: Interface) -> set[str]:
