@@ -97,6 +97,7 @@ class RetryingDiskQueue:
         self._loop = asyncio.get_running_loop()
         self._timer: asyncio.TimerHandle | None = None
         self._pause = RETRY_MIN
+        self._refused_file: object = None
         # Used only on the queue's thread: waiting calls in order, the first one because of a
         # shortage.
         self._waiting: deque[_Job] = deque()
@@ -191,6 +192,8 @@ class RetryingDiskQueue:
     def _on_failed(self, error: OSError) -> None:
         if self._closed:
             return
+        if error.filename != self._refused_file:  # The call has got further than last time.
+            self._pause, self._refused_file = RETRY_MIN, error.filename
         if self._timer is None:
             self._timer = self._loop.call_later(0 if self._hurried else self._pause, self._retry)
             self._pause = min(2 * self._pause, RETRY_MAX)

@@ -207,3 +207,14 @@ async def test_foreign_files_are_ignored_and_kept():
         await manager.delete(*key)
     await manager.close()
     assert {disk.read_file(path) for path in foreign} == {COMPANION}
+
+
+async def test_a_log_that_starts_again_keeps_the_files_of_others():
+    harness, manager, log = await filled(Habit.COMPANIONS)
+    harness.disk.add_companions()
+    harness.disk.write_file(f"{log.folder}/monday.snapshot", b"not ours")
+    foreign = [*names(harness.disk, f"{log.folder}/._"), f"{log.folder}/monday.snapshot"]
+    await log.truncate_fully_and_start_at(100)
+    assert log.log_start_offset == 100
+    assert [path for path in foreign if not harness.disk.exists(path)] == []
+    await manager.close()

@@ -14,7 +14,13 @@ from dev.support.disk_queue import LoopDiskQueue
 from dev.support.memory_disk import MemoryDisk
 from dev.support.tiers import marked
 from pegel.runtime.disk import DiskResult, RealDisk, SyncError
-from pegel.runtime.disk_retry import TEMPORARY, RetryingDiskQueue, is_temporary, lacks_room
+from pegel.runtime.disk_retry import (
+    RETRY_MIN,
+    TEMPORARY,
+    RetryingDiskQueue,
+    is_temporary,
+    lacks_room,
+)
 from pegel.runtime.reserved_space import RESERVED_SPACE_FILE, ReservedSpace
 
 
@@ -213,3 +219,21 @@ async def test_the_queue_is_idle_while_no_call_runs_or_waits() -> None:
         assert not queue.is_idle
         await asyncio.sleep(0)
     assert queue.is_idle
+
+
+async def test_the_pause_grows_only_while_the_same_file_is_busy(monkeypatch) -> None:
+    loop, pauses, busy = asyncio.get_running_loop(), [], list("aaabbc")
+
+    def without_pause(seconds, callback):
+        pauses.append(seconds)
+        return loop.call_soon(callback)
+
+    def remove():
+        if busy:
+            raise OSError(errno.EBUSY, "Device or resource busy", busy.pop(0))
+
+    queue, removed = RetryingDiskQueue(LoopDiskQueue()), loop.create_future()
+    monkeypatch.setattr(loop, "call_later", without_pause)
+    queue.insist(remove, removed.set_result)
+    await removed
+    assert [pause / RETRY_MIN for pause in pauses] == [1, 2, 4, 1, 2, 1]

@@ -163,7 +163,8 @@ def start_empty(disk: Disk, segments: Sequence[Segment], offset: int, now_ms: in
     """
     folder = segments[0].folder
     for name in disk.list_directory(folder):
-        if name.endswith(SNAPSHOT_SUFFIX) or marked_offset(name) is not None:
+        is_snapshot = name.endswith(SNAPSHOT_SUFFIX) and parse_segment_name(name) is not None
+        if is_snapshot or marked_offset(name) is not None:
             disk.remove(f"{folder}/{name}")
     disk.sync_directory(folder)  # The old start marker must not outlive the first segment.
     for segment in reversed(segments):
