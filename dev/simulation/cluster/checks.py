@@ -298,9 +298,8 @@ class Checker:
                 self.cluster.fail(f"high watermark {mark} of {where} is not stable at its leader")
         before = self.marks.get(replica, 0)
         # If a follower's disk has corrupted data, it may copy records from its leader again.
-        is_rotten = replica.log.folder in self.cluster.rotten.get(n, ())
-        may_be_damaged = is_rotten or self.cluster.nodes[n].disk.may_be_damaged
-        if mark < before and not (may_be_damaged and isinstance(state, Follower)):
+        mends = isinstance(state, Follower) and self.cluster.nodes[n].disk.may_be_damaged
+        if mark < before and not mends:
             self.cluster.fail(f"high watermark of {where} at node {n} falls: {before} to {mark}")
         self.marks[replica] = mark
         if mark > self.committed.get(key, 0):

@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.callbacks import ignore
+from pegel.runtime.disk import Disk, File
 from pegel.runtime.disk_retry import unless_full
 from pegel_broker.log.checkpoint_files import (
     OFFSET_INDEX_SUFFIX,
@@ -24,6 +25,7 @@ from pegel_broker.log.producers.replay import ProducerReplay
 from pegel_broker.log.progress import LoadProgress
 from pegel_broker.log.segments.indexing import index_rest, resume, saved_index
 from pegel_broker.log.segments.reading import find_batch_end
+from pegel_broker.log.segments.recovery import scan_batches
 from pegel_broker.log.segments.segment import (
     Segment,
     cut_file,
@@ -51,6 +53,7 @@ class Cut:
     high_watermark: int
     index_interval_bytes: int
     now_ms: int
+    has_gaps: bool = True
 
     def apply(self, disk: Disk) -> Contents:
         """Truncate the files, and return what is left of the log, in new ``Segment`` objects.
@@ -96,7 +99,7 @@ class Cut:
             return segment.base_offset
         with open_batches(disk, segment) as file:
             resumed = resume(disk, segment, index, file.read)
-            size, _ = find_batch_end(file.read, resumed.position, file.size(), self.offset)
+            size = self._find_position(segment, file, resumed.position, resumed.offset)
             cut_file(disk, segment.path(OFFSET_INDEX_SUFFIX), index.saved_offsets)
             cut_file(disk, segment.path(TIME_INDEX_SUFFIX), index.saved_times)
             _cut_aborted(disk, segment, aborted)
@@ -117,6 +120,23 @@ class Cut:
         if not size:
             segment.first_timestamp = -1
         return end.next_offset
+
+    def _find_position(self, segment: Segment, file: File, position: int, offset: int) -> int:
+        """Return where to cut the file, searching from the batch at this position and offset.
+
+        If the log would end before ``self.offset``, the first removed batch must be intact. A
+        damaged header may only seem to reach that far, and committed records would be removed.
+        """
+        cut, base_offset = find_batch_end(file.read, position, file.size(), self.offset)
+        end = scan_batches(file.read, cut, position, offset, ignore, gaps=True, checksums=False)
+        if end.problem is None and end.next_offset < self.offset:
+            end = scan_batches(
+                file.read, file.size(), cut, end.next_offset, ignore,
+                gaps=self.has_gaps, end_offset=base_offset + 1,
+            )  # fmt: skip
+        if end.problem is not None:
+            raise CorruptLogError(segment.path(), end.position, end.problem)
+        return cut
 
 
 def _cut_aborted(disk: Disk, segment: Segment, kept: bytes) -> None:

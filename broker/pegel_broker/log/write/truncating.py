@@ -149,6 +149,7 @@ class LogTruncation:
                 high_watermark=state.high_watermark,
                 index_interval_bytes=state.config.index_interval_bytes,
                 now_ms=now_ms,
+                has_gaps=state.has_gaps,
             )
             apply = partial(cut.apply, disk)
         self._directory.run(
