@@ -24,7 +24,7 @@ class Batch(NamedTuple):
 
 
 class Writer:
-    """Writes one portion of batches after another, ``pause`` seconds apart.
+    """Writes each list of batches that ``portions`` yields, ``pause`` seconds apart.
 
     With ``aborts``, each portion is a transaction, which is aborted if that function says so, and
     a producer that fails is replaced. Without it, the first error ends the writer, unless

@@ -60,7 +60,7 @@ class Request(Generic[M_co]):
         self.admitted_topics: dict[UUID, str] = {}
 
     def with_message(self, message: M, version: int) -> Request[M]:
-        """Return a copy for the same client and connection, with the topics admitted so far."""
+        """Return this request with another message or version. Both share ``admitted_topics``."""
         other = Request(
             self.broker, message, version, self.client_id, self.peer, self.session, self.principal,
             self.listener, self.close, self.holds_up_responses, self.run_alone,

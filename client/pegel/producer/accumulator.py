@@ -115,7 +115,7 @@ class PartitionQueue:
         return batch
 
     def prepare(self, identity: ProducerIdentity) -> bool:
-        """Get ready to number batches, in a new epoch if one is needed and can begin.
+        """Prepare the sequence numbers; first bump the producer epoch if needed and possible.
 
         Returns False if the producer id has no epochs left and must be replaced.
         """
@@ -124,7 +124,7 @@ class PartitionQueue:
         return self.begin_epoch() if self.needs_epoch and not self.in_flight else True
 
     def prepare_for_transaction(self, identity: ProducerIdentity) -> bool:
-        """Get ready to number batches under the transaction's identity.
+        """Prepare the sequence numbers for the transaction's producer id and epoch.
 
         Returns False while an abandoned batch of an earlier transaction is in flight.
         """

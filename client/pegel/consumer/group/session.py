@@ -161,7 +161,7 @@ class GroupSession:
 
     @property
     def is_ready(self) -> bool:
-        """Whether the reader may get records, or has to rest for a hand-over."""
+        """Whether the program may get records; false while a rebalance moves partitions."""
         return self._hand_over.may_read
 
     @property
