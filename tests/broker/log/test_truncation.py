@@ -353,6 +353,7 @@ async def test_segments_that_a_cut_has_removed_do_not_return_after_a_power_failu
         high_watermark=3,
         index_interval_bytes=4096,
         now_ms=NOW,
+        has_gaps=False,
     )
     cut.apply(harness.disk)
     harness.lose_power()

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.runtime.callbacks import ignore
 from pegel.runtime.disk import Disk, File
 from pegel.runtime.disk_retry import unless_full
@@ -53,7 +54,7 @@ class Cut:
     high_watermark: int
     index_interval_bytes: int
     now_ms: int
-    has_gaps: bool = True
+    has_gaps: bool
 
     def apply(self, disk: Disk) -> Contents:
         """Truncate the files, and return what is left of the log, in new ``Segment`` objects.
@@ -126,13 +127,17 @@ class Cut:
 
         If the log would end before ``self.offset``, the first removed batch must be intact. A
         damaged header may only seem to reach that far, and committed records would be removed.
+        No checksum covers the base offset, and in a compacted log a higher one looks like a gap.
+        So the scan also takes in the next batch if the two overlap, and then fails.
         """
-        cut, base_offset = find_batch_end(file.read, position, file.size(), self.offset)
+        size = file.size()
+        cut, _ = find_batch_end(file.read, position, size, self.offset)
         end = scan_batches(file.read, cut, position, offset, ignore, gaps=True, checksums=False)
-        if end.problem is None and end.next_offset < self.offset:
+        if end.problem is None and end.next_offset < self.offset and cut < size:
+            removed = read_header(file.read(cut, HEADER_SIZE))
             end = scan_batches(
-                file.read, file.size(), cut, end.next_offset, ignore,
-                gaps=self.has_gaps, end_offset=base_offset + 1,
+                file.read, size, cut, end.next_offset, ignore,
+                gaps=self.has_gaps, end_offset=removed.next_offset,
             )  # fmt: skip
         if end.problem is not None:
             raise CorruptLogError(segment.path(), end.position, end.problem)
