@@ -1,12 +1,15 @@
-"""Writes batches in the background, remembers the outcome of each, and verifies what is read."""
+"""The writer of all test load: it writes in the background, and remembers each record's outcome."""
 
 from __future__ import annotations
 
+import asyncio
 import threading
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
+from dataclasses import dataclass
 from functools import partial
-from typing import Any, NamedTuple
+from typing import Any
 
 import pegel
 from dev.support.background import TIMEOUT, in_background
@@ -14,52 +17,84 @@ from dev.support.losses import Values, grouped, losses
 from pegel.testing import ClusterError
 
 
-class Batch(NamedTuple):
-    """Records for one partition. ``losses`` needs each value but a tombstone to be unique."""
+@dataclass(slots=True)
+class Record:
+    """The checks need each value but a tombstone to be unique in its topic."""
 
     topic: str
     partition: int
-    values: Sequence[bytes | None]
-    keys: Sequence[bytes] | None = None
+    value: bytes | None
+    key: bytes | None = None
+    is_acknowledged: bool = False
+    offset: int | None = None
 
 
 class Writer:
-    """Writes each list of batches that ``portions`` yields, ``pause`` seconds apart.
+    """Writes each list of records that ``portions`` yields, ``pause`` seconds apart.
 
-    With ``aborts``, each portion is a transaction, which is aborted if that function says so, and
-    a producer that fails is replaced. Without it, the first error ends the writer, unless
-    ``goes_on`` is set. The ``options`` are those of the producer.
+    The first error ends the writer, because a client has to retry by itself. With ``goes_on``,
+    errors are only noted, and a producer that fails is replaced. With ``aborts``, each portion is a
+    transaction, which is aborted if that function says so. The ``options`` are the producer's.
 
     Attributes:
-        acknowledged: the batches that have to be in the log.
+        records: those that may be in the log, in order; also those whose outcome is unknown.
+        acknowledged: the number of records that have to be in the log, by topic and partition.
     """
 
     def __init__(
         self,
-        portions: Iterator[Sequence[Batch]],
+        portions: Iterator[Sequence[Record]],
         pause: float,
         aborts: Callable[[], bool] | None = None,
         *,
         goes_on: bool = False,
         **options: Any,
     ) -> None:
-        self.acknowledged: list[Batch] = []
+        self.records: list[Record] = []
+        self.acknowledged = Counter[tuple[str, int]]()
         self._portions, self._pause, self._aborts = portions, pause, aborts
-        self._goes_on, self._options = goes_on, options
-        # The batches that may be in the log, in order: also those whose outcome is unknown.
-        self._allowed: list[Batch] = []
-        self._last_error: pegel.PegelError | None = None
+        self._goes_on = goes_on
+        self._options: dict[str, Any] = {"delivery_timeout": TIMEOUT, **options}
+        self._errors: list[object] = []
 
-    def writing(self, client: pegel.Client) -> AbstractContextManager[Callable[[], None]]:
-        """Write during a block, as ``in_background`` describes. A later block continues.
+    def writing(self, bootstrap: str, **options: Any) -> AbstractContextManager[Callable[[], None]]:
+        """Write from a thread during a block, as ``in_background`` describes.
 
-        A block in which nothing was acknowledged fails, because it could not show any loss.
+        The ``options`` are the client's. A later block continues. A block in which nothing was
+        acknowledged fails, because it could not show any loss.
         """
-        return in_background(partial(self._write, client))
+
+        def work(stopped: threading.Event) -> None:
+            before = self.acknowledged.total()
+            self._write_in_thread(bootstrap, options, stopped)
+            self.check()
+            if self.acknowledged.total() == before:
+                raise ClusterError(f"no record was acknowledged (last errors: {self._errors[-5:]})")
+
+        return in_background(work)
+
+    async def write(self, client: pegel.AsyncClient, stopped: threading.Event) -> None:
+        """Write until ``stopped`` is set, and then wait for the outcomes. Call ``check`` next."""
+        send = self._send if self._aborts is None else self._send_as_transaction
+        while self._may_write(stopped):
+            try:
+                async with client.producer(**self._options) as producer:
+                    while self._may_write(stopped):
+                        await send(producer, next(self._portions))
+                        await asyncio.sleep(self._pause)
+                    await producer.flush()
+            except pegel.PegelError as error:
+                self._errors.append(error)
+                await asyncio.sleep(self._pause)
+
+    def check(self) -> None:
+        """Raise ClusterError if an error has ended the writer."""
+        if self._errors and not self._goes_on:
+            raise ClusterError(f"writes have failed: {self._errors[:5]}")
 
     def count(self, topic: str) -> int:
         """The number of acknowledged records."""
-        return sum(len(batch.values) for batch in self.acknowledged if batch.topic == topic)
+        return sum(n for (name, _), n in list(self.acknowledged.items()) if name == topic)
 
     def losses(self, topic: str, found: Values[int], *, is_compacted: bool = False) -> list[str]:
         """Check the values that were read from a topic or from a copy of it, by partition.
@@ -67,67 +102,60 @@ class Writer:
         Aborted records must be absent. Those with an unknown outcome may be, and so may any record
         of a compacted topic.
         """
-        needed = {value for values in found.values() for value in values}
-        if not is_compacted:
-            needed |= {value for _, value in _records(self.acknowledged, topic)}
-        expected = grouped(pair for pair in _records(self._allowed, topic) if pair[1] in needed)
+        present = {value for values in found.values() for value in values}
+        expected = grouped(
+            (one.partition, one.value)
+            for one in self.records
+            if one.topic == topic and one.value is not None
+            if one.value in present or (one.is_acknowledged and not is_compacted)
+        )
         return losses(topic, expected, found)
 
-    def _write(self, client: pegel.Client, stopped: threading.Event) -> None:
-        before = len(self.acknowledged)
-        write = self._write_plainly if self._aborts is None else self._write_transactions
-        write(client, stopped)
-        if len(self.acknowledged) == before:
-            raise ClusterError(f"no record was acknowledged (last error: {self._last_error})")
+    def _may_write(self, stopped: threading.Event) -> bool:
+        return not stopped.is_set() and (self._goes_on or not self._errors)
 
-    def _write_plainly(self, client: pegel.Client, stopped: threading.Event) -> None:
-        with client.producer(delivery_timeout=TIMEOUT, **self._options) as producer:
-            while not stopped.wait(self._pause):
-                portion = next(self._portions)
-                self._allowed += portion
-                try:
-                    _send(producer, portion)
-                except pegel.PegelError as error:
-                    if not self._goes_on:
-                        raise
-                    self._last_error = error
-                else:
-                    self.acknowledged += portion
+    def _write_in_thread(
+        self, bootstrap: str, options: dict[str, Any], stopped: threading.Event
+    ) -> None:
+        async def write() -> None:
+            async with pegel.AsyncClient(bootstrap, **options) as client:
+                await self.write(client, stopped)
 
-    def _write_transactions(self, client: pegel.Client, stopped: threading.Event) -> None:
-        while not stopped.is_set():
-            try:
-                with client.producer(transactional_id="writer", compression="lz4") as producer:
-                    while not stopped.wait(self._pause):
-                        self._write_transaction(producer)
-            except pegel.PegelError as error:
-                self._last_error = error
-                stopped.wait(self._pause)
+        asyncio.run(write())
 
-    def _write_transaction(self, producer: pegel.Producer) -> None:
+    async def _send(self, producer: pegel.AsyncProducer, portion: Sequence[Record]) -> None:
+        def on_delivery(record: Record, error: object, where: pegel.RecordMetadata | None) -> None:
+            self._settle(record, error, None if where is None else where.offset)
+
+        self.records += portion
+        for one in portion:
+            await _queue(producer, one, on_delivery=partial(on_delivery, one))
+
+    async def _send_as_transaction(
+        self, producer: pegel.AsyncProducer, portion: Sequence[Record]
+    ) -> None:
         assert self._aborts is not None
-        portion = next(self._portions)
-        producer.begin_transaction()
-        _send(producer, portion)
+        await producer.begin_transaction()
+        for one in portion:
+            await _queue(producer, one)
+        await producer.flush()
         if self._aborts():
-            producer.abort_transaction()
+            await producer.abort_transaction()
+            return
+        self.records += portion
+        await producer.commit_transaction()
+        for one in portion:
+            self._settle(one, None, None)
+
+    def _settle(self, record: Record, error: object, offset: int | None) -> None:
+        if error is None:
+            record.is_acknowledged, record.offset = True, offset
+            self.acknowledged[record.topic, record.partition] += 1
         else:
-            self._allowed += portion
-            producer.commit_transaction()
-            self.acknowledged += portion
+            self._errors.append(error)
 
 
-def _send(producer: pegel.Producer, portion: Sequence[Batch]) -> None:
-    pending = [
-        producer.send_many_soon(topic, values, keys=keys, partition=partition)
-        for topic, partition, values, keys in portion
-    ]
-    for batch in pending:
-        batch.result()
-
-
-def _records(batches: Sequence[Batch], topic: str) -> Iterator[tuple[int, bytes]]:
-    """The partition and value of each record of the topic, except tombstones."""
-    for batch in batches:
-        if batch.topic == topic:
-            yield from ((batch.partition, value) for value in batch.values if value is not None)
+async def _queue(producer: pegel.AsyncProducer, record: Record, **options: Any) -> None:
+    await producer.send_soon(
+        record.topic, record.value, key=record.key, partition=record.partition, **options
+    )

@@ -9,6 +9,7 @@ from dev.support.fake_broker import FakeCluster
 from dev.support.load import ConfluentLoad, Load, ThreadedLoad, numbered
 from dev.support.waiting import until
 from pegel.protocol.messages.produce import ProduceRequest
+from pegel.testing import ClusterError
 
 
 async def kinds(load, client):
@@ -57,5 +58,5 @@ async def test_a_refused_write_fails_the_block(kind):
         log.max_message_bytes = 0
         fake.log.clear()
         await until(lambda: fake.requests(ProduceRequest))
-        with pytest.raises(AssertionError, match=r"(?i)too.?large"):
-            await load.__aexit__(None)
+        with pytest.raises(ClusterError, match=r"(?i)too.?large"):
+            await load.__aexit__(None, None, None)

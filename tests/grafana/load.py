@@ -11,7 +11,7 @@ from prometheus_client import CollectorRegistry, start_http_server
 
 import pegel
 from dev.support.background import in_background
-from dev.support.writer import Batch, Writer
+from dev.support.writer import Record, Writer
 from pegel.metrics.clients import ClientCollector
 
 TOPIC, PARTITIONS = "orders", 3
@@ -36,11 +36,11 @@ class Load(ExitStack):
         self._client = self.enter_context(pegel.Client(self._bootstrap))
         config = {"min.insync.replicas": "2", "flush.messages": "50"}
         self._client.create_topic(TOPIC, partitions=PARTITIONS, replication=3, config=config)
-        portions = [[Batch(TOPIC, number, [b"x" * 200] * 20)] for number in range(PARTITIONS)]
+        portions = [[Record(TOPIC, number, b"x" * 200)] * 20 for number in range(PARTITIONS)]
         self._checks = [self.enter_context(in_background(self._read))]
         for acks in ("all", 1, 0):
             writer = Writer(cycle(portions), 0.05, goes_on=True, acks=acks, linger_ms=5)
-            self._checks.append(self.enter_context(writer.writing(self._client)))
+            self._checks.append(self.enter_context(writer.writing(self._bootstrap)))
         return self
 
     def run(self, seconds):

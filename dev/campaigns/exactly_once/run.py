@@ -19,7 +19,7 @@ from dev.campaigns.exactly_once.applications import Application
 from dev.campaigns.runner import Program, bring_back, say, until
 from dev.support.background import in_background
 from dev.support.losses import grouped, losses, read_committed
-from dev.support.writer import Batch, Writer
+from dev.support.writer import Record, Writer
 from pegel.admin.types import TransactionListing
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime.plurals import counted
@@ -75,7 +75,7 @@ class Run:
         }
         stalls: dict[str, list[float]] = defaultdict(list)
         with in_background(self._follow) as check_reader:
-            with Writer(self._input(), _PAUSE).writing(self._client) as check_writer:
+            with Writer(self._input(), _PAUSE).writing(self._cluster.bootstrap) as check_writer:
                 self._background_checks += check_reader, check_writer
                 self._until_it_goes_on()
                 ends = time.monotonic() + seconds
@@ -108,7 +108,7 @@ class Run:
         say(f"{self._program}: {len(self._lines):,} lines in, {self._output_count():,} records out")
         return findings
 
-    def _input(self) -> Iterator[list[Batch]]:
+    def _input(self) -> Iterator[list[Record]]:
         """Each line comes with its number, for the two topics of the join."""
         words = itertools.cycle(b"word%d" % (n * n % _VOCABULARY) for n in range(997))
         for count in itertools.count():
@@ -117,8 +117,8 @@ class Run:
             key, number = b"source%d" % (count % _SOURCES), b"%d" % count
             line, partition = b" ".join(itertools.islice(words, _WORDS)), count % PARTITIONS
             self._lines.append((key, line))
-            pair = [Batch(side, partition, [number], [number]) for side in ("left", "right")]
-            yield [Batch("lines", count % _SOURCES % PARTITIONS, [line], [key]), *pair]
+            pair = [Record(side, partition, number, number) for side in ("left", "right")]
+            yield [Record("lines", count % _SOURCES % PARTITIONS, line, key), *pair]
 
     def _follow(self, stopped: threading.Event) -> None:
         partitions = [(topic, n) for topic in self._output for n in range(PARTITIONS)]

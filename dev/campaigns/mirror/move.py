@@ -65,7 +65,7 @@ class Move:
             self._findings += check_command([*PEGEL, "mirror", command, *route])
 
         with ExitStack() as applications:
-            applications.enter_context(self._writer.writing(source))
+            applications.enter_context(self._writer.writing(self._clusters[old]))
             applications.enter_context(in_background(partial(self._read, source)))
             time.sleep(self._seconds / 3)
             with Program([*PEGEL, "mirror", "run", *route], self._folder / f"{old}.log") as mirror:

@@ -67,7 +67,7 @@ def campaign(lan: Lan, options: argparse.Namespace, folder: Path) -> list[str]:
         with ExitStack() as writing:
             for name, site in sites.items():
                 create_topics(site.client)
-                writing.enter_context(writers[name].writing(site.client))
+                writing.enter_context(writers[name].writing(site.bootstrap))
             run = command("run", "--listen", f"0.0.0.0:{METRICS_PORT}")
             mirror = stack.enter_context(Program(run, folder / "mirror.log"))
             until_flowing(lan)

@@ -21,6 +21,7 @@ class Site(NamedTuple):
     """``argument`` names the site for ``pegel mirror``."""
 
     argument: str
+    bootstrap: str
     nodes: list[Program]
     client: pegel.Client
 
@@ -49,7 +50,8 @@ def _start_site(lan: Lan, name: str, brokers: int, folder: Path, stack: ExitStac
         command = lan.command(HOSTS[name], [*PEGEL, "server", *own, *common])
         nodes.append(stack.enter_context(Program(command, folder / f"{name}-{n}.log")))
     bootstrap = ",".join(f"{address}:{9000 + n}" for n in node_ids)
-    return Site(f"{name}={bootstrap}", nodes, stack.enter_context(pegel.Client(bootstrap)))
+    client = stack.enter_context(pegel.Client(bootstrap))
+    return Site(f"{name}={bootstrap}", bootstrap, nodes, client)
 
 
 def conduct_on_hosts(

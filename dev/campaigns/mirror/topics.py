@@ -10,7 +10,7 @@ from random import Random
 import pegel
 from dev.campaigns.runner import say
 from dev.support.losses import by_partition, grouped, read_committed
-from dev.support.writer import Batch, Writer
+from dev.support.writer import Record, Writer
 
 PARTITIONS = 3
 EVENTS, STATE = "events", "state"
@@ -32,15 +32,21 @@ def new_writer(seed: int) -> Writer:
     """It writes rising numbers to both topics, in transactions of which a quarter is aborted."""
     rng, numbers = Random(seed), itertools.count()
 
-    def portion() -> Iterator[Batch]:
+    def portion() -> Iterator[Record]:
         for partition in range(PARTITIONS):
-            values = [b"%d" % next(numbers) for _ in range(rng.randint(1, 20))]
-            yield Batch(EVENTS, partition, values)
-            keys = [b"%d" % rng.randrange(300) for _ in values]
-            yield Batch(STATE, partition, [v if rng.random() < 0.9 else None for v in values], keys)
+            for value in (b"%d" % next(numbers) for _ in range(rng.randint(1, 20))):
+                yield Record(EVENTS, partition, value)
+                key = b"%d" % rng.randrange(300)
+                yield Record(STATE, partition, value if rng.random() < 0.9 else None, key)
 
-    portions = (list(portion()) for _ in itertools.count())
-    return Writer(portions, pause=0.2, aborts=lambda: rng.random() < 0.25)
+    return Writer(
+        (list(portion()) for _ in itertools.count()),
+        pause=0.2,
+        aborts=lambda: rng.random() < 0.25,
+        goes_on=True,
+        transactional_id="writer",
+        compression="lz4",
+    )
 
 
 def check_copies(

@@ -18,7 +18,7 @@ from dev.support import background
 from dev.support.background import in_background
 from dev.support.linearizability import NEVER, Operation
 from dev.support.losses import by_partition, read_committed
-from dev.support.writer import Batch, Writer
+from dev.support.writer import Record, Writer
 from pegel.testing import ClusterError
 
 pytestmark = pytest.mark.ci
@@ -34,10 +34,11 @@ def test_the_expected_output_of_each_application():
 @pytest.mark.process
 def test_the_writer_needs_committed_records_and_forbids_aborted_ones(kafka):
     kafka.topic("numbers")
-    portions = ([Batch("numbers", 0, [b"%d" % n])] for n in itertools.count())
-    writer = Writer(portions, pause=0, aborts=itertools.cycle([False, True]).__next__)
+    portions = ([Record("numbers", 0, b"%d" % n)] for n in itertools.count())
+    aborts = itertools.cycle([False, True]).__next__
+    writer = Writer(portions, pause=0, aborts=aborts, transactional_id="writer")
     with pegel.Client(**kafka.pegel()) as client:
-        with writer.writing(client):
+        with writer.writing(**kafka.pegel()):
             until(lambda: writer.count("numbers") >= 3, "three commits", pause=0.005)
 
         def read():
@@ -52,14 +53,15 @@ def test_the_writer_needs_committed_records_and_forbids_aborted_ones(kafka):
         assert writer.losses("numbers", {0: wrong}, is_compacted=True)
 
 
-def test_a_writer_whose_transactions_all_fail_does_not_pass():
-    client = Mock(**{"producer.side_effect": pegel.PegelError("refused")})
-    writer = Writer(iter([]), pause=0.001, aborts=lambda: False)
+def test_a_writer_whose_transactions_all_fail_does_not_pass(monkeypatch):
+    producer = Mock(side_effect=pegel.PegelError("refused"))
+    monkeypatch.setattr(pegel.AsyncClient, "producer", producer)
+    writer = Writer(iter([]), pause=0.001, aborts=lambda: False, goes_on=True)
     with (
         pytest.raises(ClusterError, match=r"no record was acknowledged.*refused"),
-        writer.writing(client),
+        writer.writing("127.0.0.1:1"),
     ):
-        until(lambda: client.producer.called, "the writer has tried", pause=0.001)
+        until(lambda: producer.call_count > 1, "the writer has tried again", pause=0.001)
 
 
 @pytest.mark.parametrize(
