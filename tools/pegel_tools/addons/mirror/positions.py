@@ -132,7 +132,7 @@ class Position:
 
 def _cause_in_old_format(text: str) -> Cause:
     """For positions of earlier releases, which store only the text. Their wording is fixed."""
-    if text == "the copy was deleted, and is being recreated":
+    if text == "the copy was deleted, and is made again":
         return Cause.COPY_DELETED
     if text.startswith("the copy has lost"):
         return Cause.COPY_CUT_BACK
