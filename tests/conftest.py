@@ -35,8 +35,9 @@ settings.load_profile("suite")
 sys.dont_write_bytecode = False
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 
-# These options are meant for this run, not for the runs of pytest that tests start.
+# These options are meant for this run, not for the runs of pytest or make that tests start.
 os.environ.pop("PYTEST_ADDOPTS", None)
+os.environ.pop("MAKEFLAGS", None)
 
 # Shells make background processes ignore Ctrl-C, and children inherit that: tests that interrupt a
 # command would wait for ever.

@@ -15,10 +15,12 @@ import pytest
 
 _IMPLY_CI = frozenset({"long", "java", "prometheus", "browser", "monitoring"})
 _NOT_EVERYDAY = frozenset({"ci", "nightly", "slow"})
-# The everyday tests are those of the core, and those with real processes.
-_CORE = tuple(
+# The everyday tests are those with real processes, and those in these paths: the core, and the
+# features that have no quick test with a process.
+_CHOSEN = tuple(
     Path(__file__).parents[2] / "tests" / path
     for path in (
+        "broker/addons/locks/etcd/test_etcd3gw.py",
         "broker/coordinator",
         "broker/log",
         "broker/replication",
@@ -27,6 +29,7 @@ _CORE = tuple(
         "controller/metadata",
         "controller/raft",
         "system/simulation/test_scripted.py",
+        "tools/cli/test_users.py",
     )
 )
 _WITH_PROCESSES = frozenset({"process", "interop"})
@@ -57,14 +60,14 @@ def marked(
 
 
 @cache
-def _is_of_core(file: Path) -> bool:
-    return any(file.is_relative_to(path) for path in _CORE)
+def _is_chosen(file: Path) -> bool:
+    return any(file.is_relative_to(path) for path in _CHOSEN)
 
 
 @cache
 def _may_be_everyday(file: Path) -> bool:
     """Judge a file without importing it."""
-    return _is_of_core(file) or _NAMES_PROCESSES.search(file.read_text("utf-8")) is not None
+    return _is_chosen(file) or _NAMES_PROCESSES.search(file.read_text("utf-8")) is not None
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
@@ -82,6 +85,6 @@ def pytest_itemcollected(item: pytest.Item) -> None:
     elif (
         not markers & _NOT_EVERYDAY
         and _may_be_everyday(item.path)
-        and (markers & _WITH_PROCESSES or _is_of_core(item.path))
+        and (markers & _WITH_PROCESSES or _is_chosen(item.path))
     ):
         item.add_marker("everyday")
