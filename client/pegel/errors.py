@@ -375,7 +375,7 @@ def broker_error(
     if known in _RESOURCES:
         return _denied(known, what, text, needs, name)
     if known is ErrorCode.INVALID_RECORD and (why := why_fenced(text)) is not None:
-        text = f"the write was fenced: {why}"
+        text = f"the write was fenced, and not stored: {why}"
         return RecordFencedError(f"{what}: {text} ({error_name(code)})", known)
     return _BY_CODE.get(known, BrokerError)(f"{what}: {text} ({error_name(code)})", known)
 

@@ -216,10 +216,10 @@ class Transactions:
 
     def aborted(self) -> TransactionAbortedError:
         """The error for a transaction that can only be aborted."""
-        why = "it was aborted" if self.failure is None else str(self.failure)
+        why = "" if self.failure is None else f": {self.failure}"
         return TransactionAbortedError(
             f"the transaction of {self.transactional_id!r} is aborted, so none of its records "
-            f"will be seen: {why}",
+            f"will be seen{why}",
             None if self.failure is None else self.failure.code,
             retriable=self.failure is None or self.failure.code not in _LASTING,
         )

@@ -31,7 +31,7 @@ DIRECTORY = b"d" * 16
 
 
 @pytest.mark.parametrize(
-    ("message", "of_067ad7f6"),
+    ("message", "old_fields"),
     [
         (VoteRequest(3, 9, 2, True, False, DIRECTORY), [0, 3, 9, 2, True, False]),
         (VoteResponse(3, False, True, DIRECTORY, True), [1, 3, False, True]),
@@ -42,11 +42,11 @@ DIRECTORY = b"d" * 16
     ids=lambda value: type(value).__name__,
 )
 def test_messages_of_a_release_without_directory_ids_are_decoded(
-    message: Message, of_067ad7f6: list[object]
+    message: Message, old_fields: list[object]
 ) -> None:
     assert decode(encode(message)) == message
-    assert msgpack.unpackb(encode(message))[: len(of_067ad7f6)] == of_067ad7f6
-    older = decode(msgpack.packb(of_067ad7f6))
+    assert msgpack.unpackb(encode(message))[: len(old_fields)] == old_fields
+    older = decode(msgpack.packb(old_fields))
     assert type(older) is type(message)
     assert getattr(older, "directory", b"") == b""
 

@@ -68,7 +68,7 @@ def test_pegels_client(cluster: LocalCluster, topic: str, tokens: tuple[int, int
     old, new = tokens
     with pegel.Client(cluster.bootstrap) as client:
         with pytest.raises(
-            pegel.RecordFencedError, match=f"was fenced: the token {old} is not that"
+            pegel.RecordFencedError, match=f"not stored: the token {old} is not that"
         ):
             client.send(topic, b"late", headers=header(old))
         with pytest.raises(pegel.BrokerError) as without:

@@ -16,12 +16,12 @@ from dev.support.load import PATIENCE, Load
 from dev.support.tiers import marked
 from dev.support.upgrades import RECENT_CASES, ROOT, Nodes, roll, sources_of
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import RELEASES
+from pegel_bench.chaos.releases import COMMITS, RELEASES
 from tests.system.process.shared_value import share_a_value
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
-WITHOUT_TRANSACTION_AGES = "461fa4c1"
+WITHOUT_TRANSACTION_AGES = COMMITS["0.4.0"]
 
 
 @pytest.mark.parametrize("release", marked(RELEASES, pytest.mark.nightly, except_for=["format-3"]))

@@ -14,10 +14,11 @@ from dev.support.load import PATIENCE
 from dev.support.upgrades import ROOT, Nodes, sources_of
 from pegel.admin.types import ConfigResourceType
 from pegel.runtime.free_ports import Ports
+from pegel_bench.chaos.releases import COMMITS
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
-RELEASE = "461fa4c1"
+RELEASE = COMMITS["0.4.0"]
 YEAR_MS = 365 * 86_400_000
 STAMPED = ("checked", "unchecked")
 RECORDS = 30

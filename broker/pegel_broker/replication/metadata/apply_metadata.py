@@ -289,7 +289,7 @@ class MetadataApplier:
             strays = [log for log in self._logs.logs() if hosts(log.topic, log.partition) is None]
             for topic, count in Counter(log.topic for log in strays).items():
                 _log.info(
-                    "%s of %s are no longer assigned to this broker", counted(count, "log"), topic
+                    "this broker is no longer assigned %s of %s", counted(count, "log"), topic
                 )
             self._strays = deque(strays)
             self._drop_strays()
