@@ -229,6 +229,17 @@ async def test_a_closed_pipe_is_not_an_error() -> None:
 
 
 @pytest.mark.process
+async def test_a_closed_pipe_neither_stops_a_change_nor_hides_a_failure() -> None:
+    async with fake_cluster() as cluster:
+        cluster.add_topic("a")
+        cluster.add_topic("b")
+        process = await start(cluster, "topics", "delete", "a", "b", "missing")
+        process.stdout._transport.close()
+        assert await process.wait() == 1
+        assert not cluster.topics
+
+
+@pytest.mark.process
 async def test_cluster_status() -> None:
     async with fake_cluster(brokers=2) as cluster:
         cluster.add_topic("t", 4)

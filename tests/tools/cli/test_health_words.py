@@ -17,5 +17,5 @@ def test_a_topic_keeps_its_spelling_and_an_empty_timeline_has_no_heading(capsys)
 
 
 def test_a_single_node_that_may_fail_is_named_in_the_singular():
-    assert _can_lose("node", [3]) == "can lose only node 3 now"
+    assert _can_lose("node", [3]) == "can tolerate the loss of node 3, but of no other"
     assert _can_lose("node", [1, 3]) == "can lose any one of the nodes 1, 3"

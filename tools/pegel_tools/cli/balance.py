@@ -12,7 +12,15 @@ import click
 from pegel.runtime.plurals import counted, span
 from pegel_tools.cli.move_progress import apply, pace_text
 from pegel_tools.cli.options import cluster_options, connect, explain, fail, json_option, run
-from pegel_tools.cli.output import echo, highlight, numbers, print_json, print_table, warn_unchecked
+from pegel_tools.cli.output import (
+    echo,
+    highlight,
+    is_output_closed,
+    numbers,
+    print_json,
+    print_table,
+    warn_unchecked,
+)
 from pegel_tools.cli.value_types import NODE, PARTITION, RATE, SECONDS
 from pegel_tools.dry_run.quorum_impact import files_of_removed
 from pegel_tools.health.optional_apis import if_supported
@@ -122,7 +130,7 @@ def balance(
                     if not watch:
                         raise
                     failed = explain(error)
-                if not watch:
+                if not watch or is_output_closed():
                     break
                 if failed:
                     echo(f"pegel: {failed}; checking again in {span(interval)}", err=True)

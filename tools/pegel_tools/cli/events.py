@@ -12,7 +12,7 @@ import click
 from pegel_tools.cli.explain import clock_time
 from pegel_tools.cli.options import cluster_options, connect, json_option, run
 from pegel_tools.cli.options import explain as one_line
-from pegel_tools.cli.output import echo, echo_wrapped, highlight, print_json
+from pegel_tools.cli.output import echo, echo_wrapped, highlight, is_output_closed, print_json
 
 if TYPE_CHECKING:
     from pegel.admin.events import ClusterEvent
@@ -59,7 +59,7 @@ def events(
                     break
                 after = page.last
             _print(past, last, as_json, folded=not topic)
-            while follow:
+            while follow and not is_output_closed():
                 page = await client.admin.events(
                     after=after, topic=topic, max_wait=_FOLLOW_WAIT, timeout=timeout
                 )
@@ -81,7 +81,6 @@ def _print(found: Sequence[ClusterEvent], last: int, as_json: bool, *, folded: b
     else:
         for at_ms, text in event_lines(found, folded=folded)[-last:]:
             echo(f"{clock_time(at_ms)}  {text}")
-    sys.stdout.flush()
 
 
 @click.command()
@@ -212,7 +211,7 @@ def _colour(problem: Problem) -> str:
 
 def _can_lose(what: str, safe: Sequence[object]) -> str:
     if len(safe) == 1:
-        return f"can lose only {what} {safe[0]} now"
+        return f"can tolerate the loss of {what} {safe[0]}, but of no other"
     listed = ", ".join(map(str, safe))
     return f"can lose any one of the {what}s {listed}" if safe else f"can lose no {what} now"
 

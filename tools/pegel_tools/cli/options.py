@@ -21,7 +21,7 @@ from pegel_tools.cli.login import (
     login_options,
     with_options,
 )
-from pegel_tools.cli.output import echo
+from pegel_tools.cli.output import discard_output, echo
 from pegel_tools.cli.signals import interrupted_by_sigterm
 from pegel_tools.cli.times import show_seconds
 from pegel_tools.cli.value_types import SECONDS
@@ -208,7 +208,7 @@ def run(work: Coroutine[None, None, None], *, interrupt_code: int = 1) -> None:
     except BrokenPipeError:
         leave_broken_pipe()
     except OSError as error:  # usually a full disk; network errors have types of their own
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        discard_output(sys.stdout)
         fail(f"the output cannot be written: {error.strerror or error}")
 
 
@@ -273,7 +273,7 @@ def fail(message: str) -> NoReturn:
 
 def leave_broken_pipe() -> None:
     """The reader of our output has seen enough: exit quietly, without errors from later flushes."""
-    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+    discard_output(sys.stdout)
     sys.exit(0)
 
 

@@ -2,18 +2,22 @@
 
 Names of topics, groups and clients, and error messages, may come from untrusted users. Everything
 that a terminal or a table would interpret is therefore printed as a readable escape.
+
+If the reader of a pipe leaves, as ``head`` does, the remaining output is discarded. The command
+still does its work, so that its exit code is true.
 """
 
 from __future__ import annotations
 
 import base64
 import json
+import os
 import re
 import shutil
 import sys
 import textwrap
 from collections.abc import Iterable, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TextIO
 
 import click
 
@@ -26,11 +30,31 @@ if TYPE_CHECKING:
 _COLOURS = {"red": "\ud801", "yellow": "\ud802", "green": "\ud803"}
 _PLAIN = "\ud800"
 _COLOURED = re.compile("([\ud801-\ud803])([^\ud800]*)\ud800")
+_closed_streams: set[TextIO] = set()
 
 
 def echo(text: str, *, err: bool = False) -> None:
     """Print one line."""
-    click.echo(_shown(text, colours=sys.stdout.isatty() and not err), err=err)
+    _write(_shown(text, colours=sys.stdout.isatty() and not err), err=err)
+
+
+def _write(line: str, *, err: bool = False) -> None:
+    try:
+        click.echo(line, err=err)
+    except BrokenPipeError:
+        discard_output(sys.stderr if err else sys.stdout)
+
+
+def discard_output(stream: TextIO) -> None:
+    """Let all further writes to this stream succeed, also the last flush at the exit."""
+    with open(os.devnull, "w") as nowhere:
+        os.dup2(nowhere.fileno(), stream.fileno())
+    _closed_streams.add(stream)
+
+
+def is_output_closed() -> bool:
+    """Whether the reader has left. That ends a command which only follows something."""
+    return sys.stdout in _closed_streams
 
 
 def echo_wrapped(prefix: str, text: str, colour: str = "") -> None:
@@ -67,7 +91,7 @@ def _shown(text: str, *, colours: bool) -> str:
 
 def print_json(document: object) -> None:
     """Print a JSON document on one line."""
-    click.echo(visible_json(json.dumps(document, ensure_ascii=False)))
+    _write(visible_json(json.dumps(document, ensure_ascii=False)))
 
 
 def put_bytes(document: dict[str, object], name: str, data: bytes | None) -> None:
@@ -109,7 +133,7 @@ def print_table(
             cell.rjust(width) if i in right else cell.ljust(width)
             for i, (cell, width) in enumerate(zip(row, widths, strict=True))
         ]
-        click.echo("  ".join(cells).rstrip())
+        _write("  ".join(cells).rstrip())
 
 
 def _print_rich(

@@ -10,7 +10,7 @@ import click
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import as_seen
 from pegel_tools.cli.options import arguments_checked, cluster_options, connect, json_option, run
-from pegel_tools.cli.output import echo, print_json, print_table, put_bytes
+from pegel_tools.cli.output import echo, is_output_closed, print_json, print_table, put_bytes
 from pegel_tools.cli.value_types import REVISION
 
 if TYPE_CHECKING:
@@ -151,7 +151,8 @@ def watch(
                     echo(f"{change.revision}  {change.key} deleted")
                 else:
                     echo(f"{change.revision}  {change.key} = {_text(change.entry.value)}")
-                sys.stdout.flush()
+                if is_output_closed():
+                    return
 
     run(work(), interrupt_code=0)
 
