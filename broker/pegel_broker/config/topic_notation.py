@@ -9,7 +9,6 @@ A number that is empty or left out is the cluster's default. ``compact`` is shor
 
 from __future__ import annotations
 
-import difflib
 import re
 from collections.abc import Mapping
 from functools import lru_cache
@@ -17,6 +16,7 @@ from types import MappingProxyType
 
 from pegel.runtime.parsing.settings import without_unit
 from pegel_controller.config import TOPIC_CONFIGS, InvalidConfigError, validate_topic_configs
+from pegel_controller.config.changes import meant_topic_setting
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.control.topics import TopicError, check_name, folded
 from pegel_controller.metadata.image import INTERNAL_TOPICS
@@ -94,9 +94,7 @@ def _setting(field: str) -> tuple[str, str]:
     if not separator:
         raise NotationError(f"{field!r:.80} is not a setting; {_EXAMPLE}")
     if key not in TOPIC_CONFIGS:
-        close = difflib.get_close_matches(key, TOPIC_CONFIGS, 1, 0.7)
-        meant = f" (did you mean {close[0]}?)" if close else ""
-        raise NotationError(f"unknown topic setting {key!r:.80}{meant}")
+        raise NotationError(f"unknown topic setting {key!r:.80}{meant_topic_setting(key)}")
     if (number := without_unit(key, value)) is not None:
         raise NotationError(f"the unit is in the name of the setting: write {key}={number}")
     if value.startswith("[") and value.endswith("]"):

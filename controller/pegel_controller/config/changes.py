@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import difflib
+import re
 from collections.abc import Mapping
 
-from pegel_controller.config.keys import InvalidConfigError, parse, recover
+from pegel_controller.config.keys import Effect, InvalidConfigError, parse, recover
 from pegel_controller.config.listener_keys import NOT_OF_A_LISTENER, PREFIX, broker_key
 from pegel_controller.config.topic_keys import TOPIC_CONFIGS
 
@@ -40,7 +41,17 @@ def validate_topic_configs(
 def _instead_of(name: str) -> str:
     if name in _OPTIONS:
         return f": give {_OPTIONS[name]} to `pegel topics create` or `pegel topics alter`"
-    close = difflib.get_close_matches(name, TOPIC_CONFIGS, 1, 0.7)
+    return meant_topic_setting(name)
+
+
+def meant_topic_setting(name: str) -> str:
+    """The end of a message about an unknown topic setting. It names none without an effect."""
+    working = [key for key in TOPIC_CONFIGS.values() if key.effect is not Effect.IDLE]
+    in_ms = re.sub(r"\.(hours|minutes)$", ".ms", name)
+    for key in working:
+        if in_ms and key.broker_synonym == in_ms != key.name:
+            return f" (that is a broker's setting; for a topic, use {key.name})"
+    close = difflib.get_close_matches(in_ms, [key.name for key in working], 1, 0.7)
     return f" (did you mean {close[0]}?)" if close else ""
 
 
