@@ -79,6 +79,9 @@ monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Gra
 test: $(if $(ARGS),$(STAMP),$(VENV)/.everyday) ## test the core, and each feature with real processes, in three minutes; or run pytest with ARGS=tests/broker/log
 	$(PYTEST) -n $(WORKERS) $(if $(ARGS),$(ARGS),-m everyday)
 
+# Without this rule, make would find the folder of that name, and report success.
+tests: test
+
 lint: $(STAMP) ## check formatting, rules, types, and the links of the manual
 	$(BIN)/python -m dev.manual.site
 	$(BIN)/ruff format --check .

@@ -7,6 +7,7 @@ import shlex
 import subprocess
 import sys
 import textwrap
+from difflib import get_close_matches
 from itertools import takewhile
 from pathlib import Path
 from typing import NoReturn
@@ -15,12 +16,14 @@ from dev.tools import COMPILED_MODULES, GROUPS, TOOLS, Tool
 
 
 def main(name: str = "", *arguments: str) -> int:
-    if name not in TOOLS:
-        is_wrong = name not in ("", "-h", "--help")
-        if is_wrong:
-            print(f"There is no tool {name!r}. `make help ALL=1` lists the targets.")
+    if name in ("", "-h", "--help"):
         print(_describe_tools())
-        return 2 if is_wrong else 0
+        return 0
+    if name not in TOOLS:
+        meant = "".join(f" Did you mean {one}?" for one in get_close_matches(name, TOOLS, 1, 0.7))
+        print(f"There is no tool {name!r}.{meant}", file=sys.stderr)
+        print("`make tool` lists the tools, and `make help ALL=1` the targets.", file=sys.stderr)
+        return 2
     tool = TOOLS[name]
     # A tool that ignored one of these variables would run for much longer than was asked.
     if unread := sorted(set(os.environ.pop("GIVEN_LIMITS", "").split()) - tool.variables):
@@ -40,7 +43,9 @@ def _describe_tools() -> str:
 
 
 def _run(tool: Tool, arguments: tuple[str, ...]) -> NoReturn:
-    _call(["make", "--silent", *tool.needs])
+    if subprocess.run(["make", "--question", *tool.needs], check=False).returncode:
+        print("installing what this tool needs into .venv", file=sys.stderr, flush=True)
+        _call(["make", "--silent", *tool.needs])
     if COMPILED_MODULES in tool.needs:
         os.environ["PYTHONPATH"] = str(Path(COMPILED_MODULES).absolute())
     *earlier, last = tool.commands(os.environ)

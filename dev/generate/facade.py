@@ -6,6 +6,7 @@ the asynchronous one in the client's own thread. What differs by nature stands i
 
 from __future__ import annotations
 
+import argparse
 import ast
 import re
 import subprocess
@@ -574,4 +575,5 @@ def main() -> None:
 
 
 if __name__ == "__main__":
+    argparse.ArgumentParser(description=__doc__).parse_args()
     main()

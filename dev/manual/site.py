@@ -6,6 +6,7 @@ generator gets a copy of them that includes those files. The index decides the n
 
 from __future__ import annotations
 
+import argparse
 import json
 import os
 import re
@@ -104,5 +105,6 @@ def build(target: Path) -> None:
 
 
 if __name__ == "__main__":
+    argparse.ArgumentParser(description=__doc__).parse_args()
     build(ROOT / "site")
     print("To read it: python3 -m http.server --bind 127.0.0.1 --directory site")

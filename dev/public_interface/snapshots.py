@@ -6,6 +6,7 @@ before, and ``null`` for an entry that is gone.
 
 from __future__ import annotations
 
+import argparse
 import io
 import json
 import os
@@ -113,8 +114,11 @@ def _is_installed(requirement: str) -> bool:
 
 
 def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("commits", nargs="*", metavar="COMMIT", help="default: all releases")
+    commits = parser.parse_args().commits or COMMITS
     releases = read()
-    for commit in sys.argv[1:] or COMMITS:
+    for commit in commits:
         with TemporaryDirectory() as folder:
             checkout = Path(folder)
             unpack(commit, checkout)

@@ -9,6 +9,7 @@ are those on the page, pages run side by side, and nothing outlives its page.
 
 from __future__ import annotations
 
+import argparse
 import os
 import select
 import signal
@@ -231,6 +232,8 @@ def _mismatch(command: str, shown: tuple[str, ...], printed: str) -> str:
 
 
 if __name__ == "__main__":
-    for argument in sys.argv[1:]:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("pages", nargs="+", type=Path, metavar="PAGE")
+    for page in parser.parse_args().pages:
         with Reader(timeout=60) as reader:  # somebody is waiting
-            reader.follow(Path(argument))
+            reader.follow(page)

@@ -42,11 +42,11 @@ def test_a_tool_that_is_also_a_target_is_run_with_its_arguments():
     assert re.search(r"GIVEN_LIMITS=' *MINUTES *' exec \S+ -m dev soak --json", printed)
 
 
-def test_a_missing_or_wrong_name_lists_the_tools(capsys):
-    for name, code in (("", 0), ("regsitry", 2)):
-        assert main(name) == code
-        listed = re.findall(r"^  (\S+) ", capsys.readouterr().out, re.MULTILINE)
-        assert listed == list(TOOLS)
+def test_a_missing_name_lists_the_tools_and_a_wrong_one_gets_advice(capsys):
+    assert main("") == 0
+    assert re.findall(r"^  (\S+) ", capsys.readouterr().out, re.MULTILINE) == list(TOOLS)
+    assert main("regsitry") == 2
+    assert "Did you mean registry?" in capsys.readouterr().err
 
 
 def test_the_manual_names_only_targets_and_tools_that_exist():
