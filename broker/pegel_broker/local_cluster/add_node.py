@@ -106,7 +106,8 @@ def add(
             where = node.addresses.client or node.addresses.controller or ("", -1)
             click.echo(f"node {node_id} serves on {write_address(*where)}; Ctrl-C stops it")
             if roles != ARBITER:
-                click.echo("it has no partitions yet: run pegel cluster balance --apply")
+                click.echo("it has no partitions yet: run `pegel cluster balance --apply`,")
+                click.echo("or `pegel cluster drain ID` if it replaces a broker")
         sys.stdout.flush()
 
     try:

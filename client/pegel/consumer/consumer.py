@@ -296,7 +296,7 @@ class Consumer(Generic[K, V]):
         """
         group = (await self._started_or_leaving(timeout)).group
         if group is None or not self.has_group:
-            raise ValueError('commits need a group, and commit="batch" or "manual"')
+            raise ValueError('cannot commit: this consumer has no group, or has commit="none"')
         if self._progress.in_transaction:
             raise ValueError(
                 "the open transaction commits what this consumer reads: leave out this commit()"

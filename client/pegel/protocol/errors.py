@@ -66,7 +66,9 @@ class ErrorCode(IntEnum):
     COORDINATOR_NOT_AVAILABLE = 15, True, (
         "No broker coordinates this group or transaction at the moment."
     )
-    NOT_COORDINATOR = 16, True, "Another broker is the coordinator now: look it up again."
+    NOT_COORDINATOR = 16, True, (
+        "This broker is no longer the coordinator. If that lasts, see `pegel cluster health`."
+    )
     INVALID_TOPIC_EXCEPTION = 17, False, (
         "Choose another topic: this name is malformed, or reserved for the brokers."
     )

@@ -20,6 +20,7 @@ from pegel.runtime.free_ports import Ports
 from pegel.testing import LocalCluster
 from pegel_broker.local_cluster.layout import BOTH, load
 from tests.system.process.command import cluster_command
+from tests.tools.cli import harness
 
 pytestmark = [pytest.mark.process, pytest.mark.ci]
 
@@ -141,6 +142,7 @@ def test_without_a_majority_of_controllers_the_missing_ones_are_reported(tmp_pat
         assert code == 0
         assert json.loads(out)["may_be_outdated"]
         assert "no active controller, so this may be out of date" in err
+        assert "may be out of date" in (await harness.pegel(cluster, "topics", "list"))[2]
         code, out, _ = await cluster_command(cluster, "health", "--json")
         assert code == 2
         problems = json.loads(out)["problems"]  # more may result from the first

@@ -85,7 +85,12 @@ async def list_topics(bootstrap: str, timeout: float, internal: bool, as_json: b
     pegel topics list
     pegel topics list --json | jq -r '.topics[].name'
     """
+    from pegel_tools.health.reading import fresh_cluster
+
     async with connect(bootstrap, timeout) as client:
+        _, undecided = await fresh_cluster(client, timeout)
+        if undecided is not None:
+            warn_outdated()
         found = await client.admin.list_topics(internal=internal, timeout=timeout)
         short = await _short(client, found, timeout)
     if as_json:

@@ -278,7 +278,7 @@ def _headline_without_controller(brokers: Brokers) -> Problem:
         return _say(Health.UNAVAILABLE, "nothing can be written: no controller leads", "undecided")
     text = (
         f"nothing can be written: no controller leads, as far as {name_brokers(answering)} can "
-        "tell. If the others are running, they may be working on their own: ask one of them"
+        "tell. The other brokers may be running behind a broken network: try one as --bootstrap"
     )
     return _say(Health.UNAVAILABLE, text, "one side", {"brokers": answering})
 
@@ -295,8 +295,8 @@ def _headline(writes: Writes) -> Problem:
         told.append(f"{_of(writes.nothing, writes.partitions)} cannot be written at all")
     if writes.without_all:
         refused = _of(writes.without_all, writes.partitions)
-        verb = "acknowledges" if writes.without_all == 1 else "acknowledge"
-        told.append(f"{refused} {verb} acks=1, but not acks=all")
+        verb = "accepts" if writes.without_all == 1 else "accept"
+        told.append(f"{refused} {verb} writes with acks=1, but not with acks=all")
     if writes.internal:
         told.append("some groups or transactions cannot commit")
     if not told and not writes.partitions:
