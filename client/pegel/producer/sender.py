@@ -441,6 +441,10 @@ class Sender:
         finally:
             sent.note_epochs(self._view)
         if acks == 0:
+            # A broker that no longer leads can only say so by closing the connection.
+            if broker.used is not None and broker.used is not connection:
+                self._cluster.metadata.request_refresh()
+            broker.used = connection
             for queue, batch in batches.items():
                 queue.on_answered(batch)
                 self._succeed(batch, BatchResult(-1, -1))
