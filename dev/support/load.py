@@ -43,7 +43,7 @@ def numbered(partition: int, number: int) -> bytes:
 
 
 class _Numbered(Writer):
-    """With a completed load as ``partitions``, this one continues its numbers and its records."""
+    """``partitions`` is the number of partitions, or a finished load that this one continues."""
 
     def __init__(
         self,

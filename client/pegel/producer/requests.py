@@ -160,7 +160,7 @@ class BrokerState:
         self.connecting: asyncio.Task[None] | None = None
         self.connecting_since = 0.0
         self.not_before = 0.0  # end of the pause that a broker asked for because of a quota
-        self.used: Connection | None = None  # for the last write with acks=0
+        self.used: Connection | None = None  # the connection of the last write with acks=0
 
     def pause(self, now: float, until: float) -> None:
         """This client exceeds its quota: the broker will not read from it before ``until``.

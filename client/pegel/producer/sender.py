@@ -441,7 +441,8 @@ class Sender:
         finally:
             sent.note_epochs(self._view)
         if acks == 0:
-            # A broker that no longer leads can only say so by closing the connection.
+            # With acks=0, a former leader refuses a write by closing the connection. So a new
+            # connection may mean that the leader has moved.
             if broker.used is not None and broker.used is not connection:
                 self._cluster.metadata.request_refresh()
             broker.used = connection

@@ -45,7 +45,7 @@ def _instead_of(name: str) -> str:
 
 
 def meant_topic_setting(name: str) -> str:
-    """The end of a message about an unknown topic setting. It names none without an effect."""
+    """Return a hint for an unknown topic setting. It never suggests one that has no effect."""
     working = [key for key in TOPIC_CONFIGS.values() if key.effect is not Effect.IDLE]
     in_ms = re.sub(r"\.(hours|minutes)$", ".ms", name)
     for key in working:

@@ -46,14 +46,14 @@ def _write(line: str, *, err: bool = False) -> None:
 
 
 def discard_output(stream: TextIO) -> None:
-    """Let all further writes to this stream succeed, also the last flush at the exit."""
+    """Redirect the stream to /dev/null, so that later writes and the flush at exit succeed."""
     with open(os.devnull, "w") as nowhere:
         os.dup2(nowhere.fileno(), stream.fileno())
     _closed_streams.add(stream)
 
 
 def is_output_closed() -> bool:
-    """Whether the reader has left. That ends a command which only follows something."""
+    """Whether standard output is a closed pipe. Commands with --follow or --watch then stop."""
     return sys.stdout in _closed_streams
 
 
