@@ -184,7 +184,10 @@ class Consumer(Generic[K, V]):
 
     @property
     def assignment(self) -> list[TopicPartition]:
-        """The partitions that this consumer reads."""
+        """The partitions that this consumer reads.
+
+        A new partition may appear here before the read that passes it to ``on_assigned``.
+        """
         return list(self._subscription.states)
 
     @property

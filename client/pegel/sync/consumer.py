@@ -95,7 +95,10 @@ class Consumer(ABC, Generic[K, V]):
 
     @property
     def assignment(self) -> list[TopicPartition]:
-        """The partitions that this consumer reads."""
+        """The partitions that this consumer reads.
+
+        A new partition may appear here before the read that passes it to ``on_assigned``.
+        """
         return self._portal.run(lambda: self._inner.assignment)
 
     @property

@@ -137,9 +137,9 @@ async def test_eager_members_revoke_all_partitions_before_they_join(assignor: st
             await one.wait_for_assignment(60)
             async with member(client, assignors=[assignor]) as two:
                 waiting = asyncio.create_task(two.wait_for_assignment(60))
-                while len(one.assignment) != 2:
+                while len(events) < 3:
                     await one.next_batch(timeout=0.02)
-                assert len(await waiting) == 2
+                assert len(one.assignment) == len(await waiting) == 2
         assert events[:3] == [("+", 4), ("-", 4), ("+", 2)]
 
 
