@@ -152,7 +152,7 @@ def encode_all(
 class BrokerState:
     """The unanswered requests to one broker, and whether it may get more."""
 
-    __slots__ = ("connecting", "connecting_since", "endpoint", "in_flight", "not_before", "used")
+    __slots__ = ("connecting", "connecting_since", "endpoint", "in_flight", "not_before")
 
     def __init__(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
@@ -160,7 +160,6 @@ class BrokerState:
         self.connecting: asyncio.Task[None] | None = None
         self.connecting_since = 0.0
         self.not_before = 0.0  # end of the pause that a broker asked for because of a quota
-        self.used: Connection | None = None  # the connection of the last write with acks=0
 
     def pause(self, now: float, until: float) -> None:
         """This client exceeds its quota: the broker will not read from it before ``until``.

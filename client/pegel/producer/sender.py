@@ -441,11 +441,8 @@ class Sender:
         finally:
             sent.note_epochs(self._view)
         if acks == 0:
-            # With acks=0, a former leader refuses a write by closing the connection. So a new
-            # connection may mean that the leader has moved.
-            if broker.used is not None and broker.used is not connection:
-                self._cluster.metadata.request_refresh()
-            broker.used = connection
+            # A former leader can refuse such a write only by closing the connection.
+            connection.on_hung_up = self._cluster.metadata.request_refresh
             for queue, batch in batches.items():
                 queue.on_answered(batch)
                 self._succeed(batch, BatchResult(-1, -1))

@@ -11,13 +11,14 @@ from unittest import mock
 import pytest
 
 from dev.support.fake_apis import HANDLERS
-from dev.support.fake_broker import FakeBroker, FakeCluster
+from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
 from pegel.errors import AuthorizationError, DeliveryTimeoutError, TopicNotFoundError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest
+from pegel.protocol.messages.metadata import MetadataRequest
 from pegel.protocol.schema import Message
 
 NOBODY = -1
@@ -113,6 +114,34 @@ async def test_a_broker_that_reads_no_more_is_left_without_acknowledgements_too(
         assert not sending.done()
         cluster.move("t", 0, 2)
         await sending
+
+
+async def test_acks_0_loses_only_the_write_on_which_a_former_leader_hangs_up() -> None:
+    async with connected(PATIENT) as (cluster, client), client.producer(acks=0) as producer:
+        log = cluster.topics["t"].partitions[0]
+        await producer.send("t", b"first", partition=0)
+        await asyncio.sleep(1)
+        assert log.log_end_offset == 1
+        cluster.move("t", 0, 2)
+        cluster.script(ApiKey.PRODUCE, Fault.DROP)
+        for value in (b"refused", b"next"):
+            await producer.send("t", value, partition=0)
+            await asyncio.sleep(1)
+        assert log.log_end_offset == 2
+
+
+async def test_acks_0_goes_on_after_one_refresh_when_its_idle_connection_is_closed() -> None:
+    async with connected(PATIENT) as (cluster, client), client.producer(acks=0) as producer:
+        await producer.send("t", b"first", partition=0)
+        await asyncio.sleep(1)
+        refreshes = len(cluster.requests(MetadataRequest))
+        for connection in list(cluster.brokers[1].connections):
+            connection.close()
+        await asyncio.sleep(1)
+        await producer.send("t", b"next", partition=0)
+        await asyncio.sleep(1)
+        assert cluster.topics["t"].partitions[0].log_end_offset == 2
+        assert len(cluster.requests(MetadataRequest)) == refreshes + 1
 
 
 async def test_a_record_reaches_a_topic_that_is_created_again_although_others_gave_it_up() -> None:

@@ -148,6 +148,8 @@ class _Wire(FrameProtocol):
                 f"closed the connection{f': {in_words(exc)}' if exc else ''}{hint}",
                 shut_out=bool(hint and self._connection.versions),
             )
+            if self._connection.hung_up:
+                self._connection.on_hung_up()
 
 
 class Connection:
@@ -167,6 +169,7 @@ class Connection:
         self.overdue = False
         # The peer closed the connection normally.
         self.hung_up = False
+        self.on_hung_up: Callable[[], None] = lambda: None
         # Why the TLS connection failed, or why TLS is required.
         self.refused: HandshakeError | None = None
         # What is listening there instead of a broker.
