@@ -138,7 +138,7 @@ def _batch_at(disk: Disk, segments: Sequence[Segment], offset: int) -> BatchHead
             continue
         position = indexed_position(disk, segment, offset)
         with open_batches(disk, segment) as file:
-            at, _base = find_batch_end(file.read, position, segment.size, offset)
+            at = find_batch_end(file.read, position, segment.size, offset)
             if segment.size - at >= HEADER_SIZE:
                 return read_header(file.read(at, HEADER_SIZE))
     return None

@@ -111,7 +111,7 @@ def has_time(
     """Whether the batch that an entry of the time index names has that entry's timestamp."""
     offset = segment.base_offset + relative_offset
     try:
-        at, _ = find_batch_end(read, indexed_position(disk, segment, offset), segment.size, offset)
+        at = find_batch_end(read, indexed_position(disk, segment, offset), segment.size, offset)
     except MisreadError:
         return False
     header = indexed_batch(segment, read, relative_offset, at)

@@ -307,14 +307,14 @@ def _newest_of(batch: BatchCursor, start_offset: int) -> int:
     return newest
 
 
-def find_batch_end(read: Reader, position: int, end: int, offset: int) -> tuple[int, int]:
-    """Return the position and base offset of the first batch that reaches ``offset``.
+def find_batch_end(read: Reader, position: int, end: int, offset: int) -> int:
+    """Return the position of the first batch that reaches ``offset``.
 
-    Returns ``(end, offset)`` if all batches before byte ``end`` are below ``offset``.
+    Returns ``end`` if all batches before that byte are below ``offset``.
     """
     batch = BatchCursor(b"", position)
     while end - batch.end >= HEADER_SIZE:
         _read_header(batch, read, batch.end, HEADER_SIZE)
         if batch.next_offset > offset:
-            return batch.position, batch.base_offset
-    return end, offset
+            return batch.position
+    return end

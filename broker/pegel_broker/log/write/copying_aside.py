@@ -45,7 +45,7 @@ def _copy_from(disk: Disk, segment: Segment, offset: int, path: str) -> None:
     with open_batches(disk, segment) as source, closing(disk.open(path, create=True)) as copy:
         start, size = 0, source.size()
         if segment.base_offset < offset:
-            start, _ = find_batch_end(source.read, 0, size, offset)
+            start = find_batch_end(source.read, 0, size, offset)
         copy.truncate(0)
         for position in range(start, size, CHUNK_BYTES):
             copy.append([source.read(position, min(CHUNK_BYTES, size - position))])

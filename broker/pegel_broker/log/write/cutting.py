@@ -131,7 +131,7 @@ class Cut:
         So the scan also takes in the next batch if the two overlap, and then fails.
         """
         size = file.size()
-        cut, _ = find_batch_end(file.read, position, size, self.offset)
+        cut = find_batch_end(file.read, position, size, self.offset)
         end = scan_batches(file.read, cut, position, offset, ignore, gaps=True, checksums=False)
         if end.problem is None and end.next_offset < self.offset and cut < size:
             removed = read_header(file.read(cut, HEADER_SIZE))
