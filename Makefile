@@ -70,8 +70,8 @@ demo: $(INSTALLED) ## stream the standard library through three brokers, kill a 
 
 install: $(INSTALLED) ## install Pegel alone into .venv
 
-up: $(INSTALLED) ## run a three-broker cluster on port 9092 until Ctrl-C
-	@exec $(BIN)/pegel up --brokers 3
+up: $(INSTALLED) ## run a three-broker cluster on port 9092 until Ctrl-C; ARGS=--help
+	@exec $(BIN)/pegel up --brokers 3 $(ARGS)
 
 monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Grafana, if installed); FETCH=1 unpacks Debian's packages; ARGS=--help
 	@exec $(BIN)/python -m grafana.monitor $(if $(FETCH),--fetch) $(ARGS)

@@ -22,6 +22,22 @@ class Group(click.Group):
         super().__init__(*args, **attributes)
         self._hints = hints
 
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        words = list(args)  # click removes those that it has parsed
+        try:
+            return super().parse_args(ctx, args)
+        except click.NoSuchOption as error:
+            commands = self.list_commands(ctx)
+            name = next((word for word in words if word in commands), None)
+            if name is None:
+                raise
+            option = error.option_name
+            raise click.UsageError(
+                f"No such option {option!r} here. A command's options come after its name: "
+                f"`{ctx.command_path} {name} … {option}`.",
+                ctx,
+            ) from None
+
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
