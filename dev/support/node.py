@@ -219,8 +219,10 @@ async def running_node(**settings: object) -> AsyncIterator[NodeUnderTest]:
 
 @asynccontextmanager
 async def unhurried_node(**settings: object) -> AsyncIterator[NodeUnderTest]:
-    """For uvloop, where time passes while a busy machine lets this process wait: the broker stays
-    the leader and in the cluster."""
+    """A broker that stays the leader and in the cluster, however slow the test is.
+
+    On a busy machine, a lease can expire under uvloop's real clock, or while calls are counted.
+    """
     async with running_node(broker_session_timeout_ms=600_000, **settings) as node:
         assert node.node.replicas is not None
         node.node.replicas.authority.on_lease(float("inf"))

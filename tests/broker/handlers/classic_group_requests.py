@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from dev.support.node import NodeUnderTest, RawClient, running_node
+from dev.support.node import NodeUnderTest, RawClient, unhurried_node
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.find_coordinator import FindCoordinatorRequest, FindCoordinatorResponse
 from pegel.protocol.messages.join_group import (
@@ -35,7 +35,7 @@ async def node_with_coordinator(
 ) -> AsyncIterator[tuple[NodeUnderTest, RawClient]]:
     """A node with a group coordinator and a topic ``t`` of two partitions, and a connection."""
     merged = {**SETTINGS, **{k.replace("_", "."): v for k, v in settings.items()}}
-    async with running_node(**merged) as node:
+    async with unhurried_node(**merged) as node:
         await node.create("t", partitions=2)
         client = await node.connect()
         await find(client, "g")
