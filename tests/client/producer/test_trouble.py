@@ -144,6 +144,17 @@ async def test_acks_0_goes_on_after_one_refresh_when_its_idle_connection_is_clos
         assert len(cluster.requests(MetadataRequest)) == refreshes + 1
 
 
+async def test_a_closed_producer_with_acks_0_ignores_the_end_of_its_broker() -> None:
+    async with connected(PATIENT) as (cluster, client):
+        async with client.producer(acks=0) as producer:
+            await producer.send("t", b"x", partition=0)
+        await asyncio.sleep(1)
+        refreshes = len(cluster.requests(MetadataRequest))
+        cluster.brokers[1].stop()
+        await asyncio.sleep(1)
+        assert len(cluster.requests(MetadataRequest)) == refreshes
+
+
 async def test_a_record_reaches_a_topic_that_is_created_again_although_others_gave_it_up() -> None:
     async with connected(ClientOptions(topic_grace=0.05)) as (cluster, client):
         await client._cluster.metadata.topic("t")

@@ -167,7 +167,7 @@ class Connection:
         # A response is overdue. Either the peer is slow, or the network lost it and will resend it
         # only after a growing pause; so new requests use a new connection.
         self.overdue = False
-        # The peer closed the connection normally.
+        # The peer closed or reset the connection.
         self.hung_up = False
         self.on_hung_up: Callable[[], None] = lambda: None
         # Why the TLS connection failed, or why TLS is required.
