@@ -27,16 +27,27 @@ class Group(click.Group):
         try:
             return super().parse_args(ctx, args)
         except click.NoSuchOption as error:
-            commands = self.list_commands(ctx)
-            name = next((word for word in words if word in commands), None)
-            if name is None:
-                raise
             option = error.option_name
-            raise click.UsageError(
-                f"No such option {option!r} here. A command's options come after its name: "
-                f"`{ctx.command_path} {name} … {option}`.",
-                ctx,
-            ) from None
+            for index in range(1, len(words)):
+                path, parameter = self._find_option(option, ctx, words[index:])
+                # The word after an option with a value is no command, whatever it looks like.
+                if parameter is not None and (parameter.is_flag or words[index - 1] != option):
+                    line = f"{ctx.command_path} {path} {option} …"
+                    raise click.UsageError(
+                        f"Put {option} after the command: `{line}`.", ctx
+                    ) from None
+            raise
+
+    def _find_option(
+        self, option: str, ctx: click.Context, words: list[str]
+    ) -> tuple[str, click.Option | None]:
+        """The command with which ``words`` begin, such as "topics list", and its option."""
+        command = self.get_command(ctx, words[0])
+        if isinstance(command, Group) and len(words) > 1:
+            path, parameter = command._find_option(option, ctx, words[1:])
+            return f"{words[0]} {path}", parameter
+        options = [p for p in command.params if isinstance(p, click.Option)] if command else []
+        return words[0], next((p for p in options if option in (*p.opts, *p.secondary_opts)), None)
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
