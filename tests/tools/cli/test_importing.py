@@ -36,6 +36,16 @@ def _values(topic: FakeTopic) -> list[bytes | None]:
 
 
 @pytest.mark.process
+async def test_with_acks_0_lines_are_only_said_to_be_sent() -> None:
+    async with fake_cluster() as cluster:
+        cluster.add_topic("t")
+        command = "produce", "t", "--json-lines", "--acks", "0"
+        code, _, err = await pegel(cluster, *command, stdin=b'{"value": "a"}\nno JSON\n')
+    assert code == 1
+    assert "up to line 1 is sent (--acks 0 confirms nothing): continue with --from-line 2" in err
+
+
+@pytest.mark.process
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
 async def test_lines_before_an_invalid_one_are_written_and_the_rest_later(encoding: str) -> None:
     """More lines than are read at once, for several partitions."""

@@ -119,7 +119,9 @@ class Import:
         first_line: int,
         *,
         on_written: Callable[[OffsetRange], None] = lambda _: None,
+        has_acks: bool = True,
     ) -> None:
+        self._outcome = "is written" if has_acks else "is sent (--acks 0 confirms nothing)"
         self._on_written = on_written
         self._producer, self._topic, self._partition = producer, topic, partition
         self._split = split
@@ -312,8 +314,8 @@ class Import:
     def _told_refused(self) -> str:
         which = "those lines" if len(self._refused) > 1 else "that line"
         told = (
-            f"everything up to line {self.sent:,} is written except {_name_lines(self._refused)}: "
-            f"fix the cause, then send only {which} again"
+            f"everything up to line {self.sent:,} {self._outcome} except "
+            f"{_name_lines(self._refused)}: fix the cause, then send only {which} again"
         )
         if self._is_all_sent:
             return told
@@ -323,7 +325,7 @@ class Import:
         if self.sent == self._before:
             return ""
         nothing = self.written == self._before
-        done = f"everything up to line {self.written:,} is written"
+        done = f"everything up to line {self.written:,} {self._outcome}"
         if not self._in_doubt:
             next_line = self.written + 1
             return (

@@ -116,7 +116,8 @@ def _print_offsets(records: OffsetRange, as_json: bool) -> None:
     default="all",
     show_default=True,
     help="Who must have a record before it is acknowledged: nobody (0), the leader (1 or "
-    "`leader`), or all in-sync replicas (all or -1).",
+    "`leader`), or all in-sync replicas (all or -1). With 0, records can be lost without an "
+    "error.",
 )
 @click.option(
     "--compression",
@@ -220,7 +221,15 @@ def produce(
                 linger_ms=2.0,
                 delivery_timeout=max(timeout, _DELIVERY_TIMEOUT_MIN),
             )
-            job = Import(producer, topic, partition, split, from_line, on_written=on_written)
+            job = Import(
+                producer,
+                topic,
+                partition,
+                split,
+                from_line,
+                on_written=on_written,
+                has_acks=acks != "0",
+            )
             try:
                 await carry_out(job, lines, timeout)
             except PegelError as error:
