@@ -4,10 +4,11 @@ import pytest
 
 from dev.support.fake_broker import FakeCluster
 from pegel import AsyncClient
-from pegel.config import ProducerOptions
+from pegel.config import ClientOptions, ProducerOptions
 from pegel.errors import DeliveryTimeoutError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.produce import ProduceRequest
 
 
 @pytest.mark.parametrize(
@@ -39,9 +40,12 @@ def test_a_refusal_names_all_ack_modes(written) -> None:
 async def test_a_record_is_in_doubt_only_if_an_attempt_may_have_been_appended(
     first, fate, idempotent
 ) -> None:
-    async with FakeCluster(1) as cluster, AsyncClient(cluster.bootstrap) as client:
+    # The time ends between two retries: an attempt without a response would be in doubt too.
+    options = ClientOptions(retry_backoff=2.0, retry_backoff_max=2.0)
+    async with FakeCluster(1) as cluster, AsyncClient(cluster.bootstrap, options=options) as client:
         cluster.add_topic("t")
         cluster.script(ApiKey.PRODUCE, first, *[ErrorCode.NOT_ENOUGH_REPLICAS] * 999)
-        async with client.producer(idempotent=idempotent, delivery_timeout=1.3) as producer:
+        async with client.producer(idempotent=idempotent, delivery_timeout=2.8) as producer:
             with pytest.raises(DeliveryTimeoutError, match=f"the record {fate}$"):
                 await producer.send("t", b"x")
+        assert len(cluster.requests(ProduceRequest)) > 1
