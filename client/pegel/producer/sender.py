@@ -441,7 +441,9 @@ class Sender:
         finally:
             sent.note_epochs(self._view)
         if acks == 0:
-            connection.on_hung_up = self._on_hung_up
+            # A former leader can refuse such a write only by closing the connection. This producer
+            # may be closed by then, but the client's next one needs the new leader too.
+            connection.on_hung_up = self._cluster.metadata.request_refresh
             for queue, batch in batches.items():
                 queue.on_answered(batch)
                 self._succeed(batch, BatchResult(-1, -1))
@@ -493,11 +495,6 @@ class Sender:
                 self._active.pop(queue, None)
         if self._active:
             self.wake()
-
-    def _on_hung_up(self) -> None:
-        """A former leader can refuse a write with acks=0 only by closing the connection."""
-        if not self._closed:
-            self._cluster.metadata.request_refresh()
 
     def _on_request_failed(self, sent: InFlight, error: PegelError) -> None:
         """No valid response, so it is unknown whether the batches were written."""

@@ -144,15 +144,23 @@ async def test_acks_0_goes_on_after_one_refresh_when_its_idle_connection_is_clos
         assert len(cluster.requests(MetadataRequest)) == refreshes + 1
 
 
-async def test_a_closed_producer_with_acks_0_ignores_the_end_of_its_broker() -> None:
+async def test_acks_0_finds_the_new_leader_although_each_write_has_its_own_producer() -> None:
     async with connected(PATIENT) as (cluster, client):
-        async with client.producer(acks=0) as producer:
-            await producer.send("t", b"x", partition=0)
+
+        async def write(value: bytes) -> None:
+            async with client.producer(acks=0) as producer:
+                await producer.send("t", value, partition=0)
+            await asyncio.sleep(1)
+
+        await write(b"first")
+        cluster.move("t", 0, 2)
+        cluster.script(ApiKey.PRODUCE, Fault.SILENCE)
+        await write(b"refused")
+        for connection in list(cluster.brokers[1].connections):  # after the producer's end
+            connection.close()
         await asyncio.sleep(1)
-        refreshes = len(cluster.requests(MetadataRequest))
-        cluster.brokers[1].stop()
-        await asyncio.sleep(1)
-        assert len(cluster.requests(MetadataRequest)) == refreshes
+        await write(b"next")
+        assert cluster.topics["t"].partitions[0].values() == [b"first", b"next"]
 
 
 async def test_a_record_reaches_a_topic_that_is_created_again_although_others_gave_it_up() -> None:
