@@ -111,8 +111,8 @@ def test_a_drained_broker_is_empty_or_the_plan_is_refused(
 ) -> None:
     brokers, partitions = cluster
     leaving = random.Random(seed).choice(brokers).node_id
-    left = [b for b in brokers if b.live and b.node_id != leaving]
-    cramped = any(leaving in p.replicas and len(p.replicas) > len(left) for p in partitions)
+    live = {b.node_id for b in brokers if b.live}
+    cramped = any(leaving in p.replicas and live <= set(p.replicas) for p in partitions)
     if cramped:
         with pytest.raises(PlanError, match="start another broker first"):
             plan(brokers, partitions, leaving=[leaving], balance=balance)

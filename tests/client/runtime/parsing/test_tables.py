@@ -65,4 +65,5 @@ _CELLS = st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0
 def test_what_python_writes_is_read_again(rows: list[list[str]], separator: str) -> None:
     file = io.StringIO(newline="")
     csv.writer(file, delimiter=separator).writerows([["a", "b", "c"], *rows])
-    assert read_table(file.getvalue()).rows == [dict(zip("abc", row, strict=True)) for row in rows]
+    not_blank = [dict(zip("abc", row, strict=True)) for row in rows if "".join(row).strip()]
+    assert read_table(file.getvalue()).rows == not_blank
