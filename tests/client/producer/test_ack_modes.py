@@ -40,7 +40,8 @@ def test_a_refusal_names_all_ack_modes(written) -> None:
 async def test_a_record_is_in_doubt_only_if_an_attempt_may_have_been_appended(
     first, fate, idempotent
 ) -> None:
-    # The time ends between two retries: an attempt without a response would be in doubt too.
+    # The delivery timeout must expire between two retries, because a request in flight may have
+    # been written.
     options = ClientOptions(retry_backoff=2.0, retry_backoff_max=2.0)
     async with FakeCluster(1) as cluster, AsyncClient(cluster.bootstrap, options=options) as client:
         cluster.add_topic("t")

@@ -27,21 +27,23 @@ class Group(click.Group):
         try:
             return super().parse_args(ctx, args)
         except click.NoSuchOption as error:
-            option = error.option_name
-            for index in range(1, len(words)):
-                path, parameter = self._find_option(option, ctx, words[index:])
-                # The word after an option with a value is no command, whatever it looks like.
-                if parameter is not None and (parameter.is_flag or words[index - 1] != option):
-                    line = f"{ctx.command_path} {path} {option} …"
-                    raise click.UsageError(
-                        f"Put {option} after the command: `{line}`.", ctx
-                    ) from None
+            if advice := self._advice(error.option_name, ctx, words):
+                raise click.UsageError(advice, ctx) from None
             raise
+
+    def _advice(self, option: str, ctx: click.Context, words: list[str]) -> str:
+        """Where to put an option that belongs to a command among ``words``, or ""."""
+        for index in range(1, len(words)):
+            path, parameter = self._find_option(option, ctx, words[index:])
+            # In `--group work`, `work` is the option's value, although a command has that name.
+            if parameter is not None and (parameter.is_flag or words[index - 1] != option):
+                return f"Put {option} after the command: `{ctx.command_path} {path} {option} …`."
+        return ""
 
     def _find_option(
         self, option: str, ctx: click.Context, words: list[str]
     ) -> tuple[str, click.Option | None]:
-        """The command with which ``words`` begin, such as "topics list", and its option."""
+        """Return the command that ``words`` begin with, and its option of this name, if any."""
         command = self.get_command(ctx, words[0])
         if isinstance(command, Group) and len(words) > 1:
             path, parameter = command._find_option(option, ctx, words[1:])
