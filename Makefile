@@ -52,15 +52,17 @@ $(COMPILED): $(INSTALLED) hatch_build.py kernel_build.py $(SOURCES)
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --target $@.new .
 	@mv $@.new $@ && touch -r $@.began $@ && $(WITH_COMPILED) $(BIN)/python -m pegel --version
 
-# pytest compiles tests in its own way. Without this, each of its processes would compile all of them.
+# pytest compiles tests in its own way. Without this, each of its processes would compile all of them,
+# and pytest itself too, if the environment turns bytecode files off.
+COLLECT := env -u PYTHONDONTWRITEBYTECODE $(BIN)/python -m pytest --collect-only -q
 $(VENV)/.compiled: $(TESTABLE)
 	@echo "compiling the tests, once"
-	@find tests -name 'test_*.py' | sort | xargs -n 200 -P $(WORKERS) $(BIN)/python -m pytest --collect-only -q > /dev/null || true
+	@find tests -name 'test_*.py' | sort | xargs -n 200 -P $(WORKERS) $(COLLECT) > /dev/null || true
 	@touch $@
 
 $(VENV)/.everyday: $(TESTABLE)
 	@echo "compiling the everyday tests, once"
-	@$(BIN)/python -m pytest --collect-only -q -m everyday > /dev/null || true
+	@$(COLLECT) -m everyday > /dev/null || true
 	@touch $@
 
 ##@ Every day

@@ -6,7 +6,6 @@ As a pytest plugin, it adds ``ci`` where another marker implies it, and gives th
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Sequence
 from functools import cache
 from pathlib import Path
@@ -15,25 +14,67 @@ import pytest
 
 _IMPLY_CI = frozenset({"long", "java", "prometheus", "browser", "monitoring"})
 _NOT_EVERYDAY = frozenset({"ci", "nightly", "slow"})
-# The everyday tests are those with real processes, and those in these paths: the core, and the
-# features that have no quick test with a process.
-_CHOSEN = tuple(
-    Path(__file__).parents[2] / "tests" / path
-    for path in (
-        "broker/addons/locks/etcd/test_etcd3gw.py",
-        "broker/coordinator",
-        "broker/log",
-        "broker/replication",
-        "client/protocol",
-        "controller/control",
-        "controller/metadata",
-        "controller/raft",
-        "system/simulation/test_scripted.py",
-        "tools/cli/test_users.py",
-    )
+_START_PROCESSES = frozenset({"process", "interop"})
+_TESTS = Path(__file__).parents[2] / "tests"
+# All tests in these paths are everyday tests: the core, and the features that have no quick test
+# with a process.
+WHOLE = (
+    "broker/addons/locks/etcd/test_etcd3gw.py",
+    "broker/coordinator",
+    "broker/log",
+    "broker/replication",
+    "client/protocol",
+    "controller/control",
+    "controller/metadata",
+    "controller/raft",
+    "system/simulation/test_scripted.py",
+    "tools/cli/test_users.py",
 )
-_WITH_PROCESSES = frozenset({"process", "interop"})
-_NAMES_PROCESSES = re.compile(r"\bmark\.(process|interop)\b")
+# Of these files, only the tests with real processes are chosen. Together, they run each command and
+# each add-on.
+WITH_PROCESSES = (
+    "bench/test_baseline.py",
+    "bench/test_runs.py",
+    "bench/test_short_runs.py",
+    "client/addons/schemas/test_serializers.py",
+    "client/addons/tracing/test_opentelemetry.py",
+    "client/cluster/network/test_tls.py",
+    "client/suite/test_admin.py",
+    "client/suite/test_groups.py",
+    "client/suite/test_queue.py",
+    "client/suite/test_records.py",
+    "client/suite/test_transactions.py",
+    "client/sync/test_locks.py",
+    "client/testing/suite/test_http.py",
+    "client/testing/suite/test_kafka.py",
+    "deploy/test_container.py",
+    "deploy/test_kubernetes.py",
+    "grafana/test_exporter.py",
+    "grafana/test_monitor.py",
+    "grafana/test_page.py",
+    "system/interop/test_clients.py",
+    "system/process/test_cluster_commands.py",
+    "system/process/test_explain.py",
+    "system/process/test_failover.py",
+    "system/process/test_guarded_workshop.py",
+    "system/process/test_lifecycle.py",
+    "system/process/test_registry.py",
+    "system/process/test_short_campaigns.py",
+    "tools/addons/backups/test_command.py",
+    "tools/addons/locks/test_commands.py",
+    "tools/addons/mirror/test_commands.py",
+    "tools/addons/queues/test_dead_letters.py",
+    "tools/addons/queues/test_work_command.py",
+    "tools/addons/schemas/test_produce.py",
+    "tools/cli/test_commands.py",
+    "tools/cli/test_configs.py",
+    "tools/cli/test_features.py",
+    "tools/cli/test_groups.py",
+    "tools/cli/test_quotas.py",
+    "tools/cli/test_rights.py",
+    "tools/cli/test_transactions.py",
+    "tools/cli/test_trim.py",
+)
 
 
 def quick_first(seeds: Sequence[object], quick: int, ci: int | None = None) -> list[object]:
@@ -60,31 +101,27 @@ def marked(
 
 
 @cache
-def _is_chosen(file: Path) -> bool:
-    return any(file.is_relative_to(path) for path in _CHOSEN)
+def _is_in(paths: tuple[str, ...], file: Path) -> bool:
+    return not _absolute(paths).isdisjoint((file, *file.parents))
 
 
 @cache
-def _may_be_everyday(file: Path) -> bool:
-    """Judge a file without importing it."""
-    return _is_chosen(file) or _NAMES_PROCESSES.search(file.read_text("utf-8")) is not None
+def _absolute(paths: tuple[str, ...]) -> frozenset[Path]:
+    return frozenset(_TESTS / path for path in paths)
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Importing the other test files would take each worker longer than many tests."""
     is_test = collection_path.match("test_*.py")
     if is_test and "everyday" in config.option.markexpr.split()[:1]:
-        return None if _may_be_everyday(collection_path) else True
+        return None if _is_in(WHOLE + WITH_PROCESSES, collection_path) else True
     return None
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
     markers = {marker.name for marker in item.iter_markers()}
+    paths = WHOLE + WITH_PROCESSES if markers & _START_PROCESSES else WHOLE
     if markers & _IMPLY_CI:
         item.add_marker("ci")
-    elif (
-        not markers & _NOT_EVERYDAY
-        and _may_be_everyday(item.path)
-        and (markers & _WITH_PROCESSES or _is_chosen(item.path))
-    ):
+    elif not markers & _NOT_EVERYDAY and _is_in(paths, item.path):
         item.add_marker("everyday")

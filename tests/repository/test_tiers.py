@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from dev.support.skip_guard import VARIABLE
-from dev.support.tiers import marked, quick_first
+from dev.support.tiers import WHOLE, WITH_PROCESSES, marked, quick_first
 from tests.repository.sources import ROOT
 
 pytestmark = pytest.mark.ci
@@ -39,6 +39,14 @@ def test_a_case_stays_by_its_name() -> None:
     assert cases == [pytest.param("a", marks=pytest.mark.ci), "b"]
     with pytest.raises(ValueError, match="renamed"):
         marked(["a", "b"], pytest.mark.ci, except_for=["renamed"])
+
+
+@pytest.mark.process
+def test_each_chosen_path_has_an_everyday_test() -> None:
+    """A renamed file would otherwise leave ``make test`` unnoticed."""
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "-m", "everyday"]
+    listed = subprocess.check_output(command, cwd=ROOT, text=True)
+    assert [path for path in WHOLE + WITH_PROCESSES if f"tests/{path}" not in listed] == []
 
 
 @pytest.mark.process

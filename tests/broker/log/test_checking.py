@@ -80,6 +80,7 @@ async def test_a_check_that_a_shutdown_interrupts_has_no_verdict() -> None:
     assert checks.verdict(finished)[0] is Verdict.INTACT
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", ["delete", "compact"])
 @pytest.mark.parametrize("suffix", [".log", ".index"])
 @pytest.mark.parametrize("start", marked([0, 2, 6, 8], pytest.mark.ci, except_for=[2]))
