@@ -11,6 +11,7 @@ from functools import cache
 from pathlib import Path
 
 import pytest
+from hypothesis import is_hypothesis_test
 
 _IMPLY_CI = frozenset({"long", "java", "prometheus", "browser", "monitoring"})
 _NOT_EVERYDAY = frozenset({"ci", "nightly", "slow"})
@@ -116,18 +117,28 @@ def _absolute(paths: tuple[str, ...]) -> frozenset[Path]:
     return frozenset(_TESTS / path for path in paths)
 
 
+def _wants_everyday(config: pytest.Config) -> bool:
+    return "everyday" in config.option.markexpr.split()[:1]
+
+
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Importing the other test files would take each worker longer than many tests."""
-    is_test = collection_path.match("test_*.py")
-    if is_test and "everyday" in config.option.markexpr.split()[:1]:
+    if collection_path.match("test_*.py") and _wants_everyday(config):
         return None if _is_in(WHOLE + WITH_PROCESSES, collection_path) else True
     return None
 
 
-def pytest_itemcollected(item: pytest.Item) -> None:
+@pytest.hookimpl(tryfirst=True)
+def pytest_pycollect_makeitem(collector: pytest.Collector, obj: object) -> list[pytest.Item] | None:
+    """Once one of its tests is collected, Hypothesis spends seconds on scanning all modules."""
+    return [] if _wants_everyday(collector.config) and is_hypothesis_test(obj) else None
+
+
+def pytest_itemcollected(item: pytest.Function) -> None:
     markers = {marker.name for marker in item.iter_markers()}
     paths = WHOLE + WITH_PROCESSES if markers & _START_PROCESSES else WHOLE
+    is_too_slow = markers & _NOT_EVERYDAY or is_hypothesis_test(item.obj)
     if markers & _IMPLY_CI:
         item.add_marker("ci")
-    elif not markers & _NOT_EVERYDAY and _is_in(paths, item.path):
+    elif not is_too_slow and _is_in(paths, item.path):
         item.add_marker("everyday")

@@ -1,14 +1,12 @@
 """The shortest useful runs of the bench's loads and the demo. Later tiers have longer ones."""
 
-import subprocess
-import sys
-
 import pytest
-from click.testing import CliRunner
 
+from dev.support.in_process import output_of
 from dev.support.processes import PATIENT, WAIT
 from pegel.testing import LocalCluster
 from pegel_bench import cli
+from pegel_bench.demo.__main__ import demo
 from tests.bench.running import row_of
 
 pytestmark = pytest.mark.process
@@ -38,11 +36,7 @@ def cluster():
 
 
 def measure(command: str, options: str) -> dict:
-    """Run the bench in this process, from which brokers and load generators start quickly."""
-    line = f"{command} {options} --prometheus 0 --json"
-    done = CliRunner().invoke(cli.bench, line, catch_exceptions=False)
-    assert done.exit_code == 0, done.output
-    return row_of(done.stdout)
+    return row_of(output_of(cli.bench, *f"{command} {options} --prometheus 0 --json".split()))
 
 
 def assert_verified(command: str, options: str, *figures: str) -> None:
@@ -68,7 +62,6 @@ def test_a_load_is_verified_without_a_majority():
 
 
 def test_the_demo_loses_nothing():
-    command = [sys.executable, "-m", "pegel_bench.demo", "--lines", "10000"]
-    said = subprocess.check_output(command, text=True, timeout=WAIT)
+    said = output_of(demo, "--lines", "10000")
     assert "the leader of partition 0, with SIGKILL" in said
     assert "Nothing lost, nothing doubled, nothing out of order." in said

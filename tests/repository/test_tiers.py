@@ -27,6 +27,12 @@ def test_known_failure():
 """
 
 
+def collected(markers, *paths):
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "-m", markers, *paths]
+    lines = subprocess.check_output(command, cwd=ROOT, text=True).splitlines()
+    return [line for line in lines if "::" in line]
+
+
 def test_each_seed_is_in_one_tier() -> None:
     in_ci = [pytest.param(seed, marks=pytest.mark.ci) for seed in (1, 2)]
     at_night = pytest.param(3, marks=pytest.mark.nightly)
@@ -43,10 +49,18 @@ def test_a_case_stays_by_its_name() -> None:
 
 @pytest.mark.process
 def test_each_chosen_path_has_an_everyday_test() -> None:
-    """A renamed file would otherwise leave ``make test`` unnoticed."""
-    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "-m", "everyday"]
-    listed = subprocess.check_output(command, cwd=ROOT, text=True)
+    """A renamed file would otherwise drop out of ``make test`` unnoticed."""
+    listed = "\n".join(collected("everyday"))
     assert [path for path in WHOLE + WITH_PROCESSES if f"tests/{path}" not in listed] == []
+
+
+@pytest.mark.process
+def test_ci_runs_what_make_test_leaves_out() -> None:
+    everyday, others, both = (
+        collected(markers, "tests/client/protocol") for markers in ("everyday", "not everyday", "")
+    )
+    assert everyday
+    assert sorted(everyday + others) == sorted(both)
 
 
 @pytest.mark.process

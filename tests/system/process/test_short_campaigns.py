@@ -1,21 +1,18 @@
 """``pegel chaos`` and ``pegel soak`` work at all; later tiers run them for longer."""
 
 import json
-import subprocess
-import sys
 
 import pytest
 
+from dev.support.in_process import output_of
 from dev.support.processes import PATIENT
+from pegel_tools.cli.main import pegel
 
 pytestmark = pytest.mark.process
 
 
 def report_of(*arguments):
-    command = [sys.executable, "-m", "pegel", *arguments, "--json"]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=500, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return json.loads(done.stdout)
+    return json.loads(output_of(pegel, *arguments, "--json"))
 
 
 def test_a_round_of_chaos_loses_nothing():
