@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import random
 import struct
 from collections import deque
@@ -65,6 +66,13 @@ def free_port() -> int:
     if len(_held) > 64:
         _held.popleft().close()
     return _held[-1].find(1)[0]
+
+
+@atexit.register
+def _release_ports() -> None:
+    """Python may otherwise warn of unclosed sockets after the last test."""
+    for ports in _held:
+        ports.close()
 
 
 class RawClient:

@@ -137,6 +137,11 @@ class _Nursery:
                 self._adopt(_ADOPT, 0, 0, 0, 0)
             return pid
 
+    def close(self) -> None:
+        self._socket.close()
+        self.process.kill()
+        self.process.wait()
+
 
 _nurseries: dict[int, _Nursery] = {}
 
@@ -146,6 +151,13 @@ def _nursery() -> _Nursery:
     if os.getpid() not in _nurseries:
         _nurseries[os.getpid()] = _Nursery()
     return _nurseries[os.getpid()]
+
+
+@atexit.register
+def _stop_nursery() -> None:
+    """Python may otherwise warn of its socket and its process after the last test."""
+    if nursery := _nurseries.get(os.getpid()):
+        nursery.close()
 
 
 # -- in the preloaded process
