@@ -15,5 +15,7 @@ def output_of(command: click.Command, *arguments: str) -> str:
         done = CliRunner().invoke(command, arguments, catch_exceptions=False)
     finally:
         signal.signal(signal.SIGTERM, on_sigterm)  # commands install their own handler
+    if done.exit_code == 128 + signal.SIGINT:
+        raise KeyboardInterrupt  # the command caught a Ctrl-C that was meant for pytest
     assert done.exit_code == 0, done.output
     return done.stdout
