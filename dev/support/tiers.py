@@ -17,29 +17,35 @@ _IMPLY_CI = frozenset({"long", "java", "prometheus", "browser", "monitoring"})
 _NOT_EVERYDAY = frozenset({"ci", "nightly", "slow"})
 _START_PROCESSES = frozenset({"process", "interop"})
 _TESTS = Path(__file__).parents[2] / "tests"
-# All tests in these paths are everyday tests: the core, and the features that have no quick test
-# with a process.
+# The first-tier tests in these paths are everyday tests, unless they are slow or use Hypothesis.
+# The paths are the core, and the features that have no quick test with a process.
 WHOLE = (
+    "bench/test_profile.py",
     "broker/addons/locks/etcd/test_etcd3gw.py",
     "broker/coordinator",
+    "broker/local_cluster/test_recover_quorum.py",
     "broker/log",
     "broker/replication",
+    "client/addons/tracing/test_opentelemetry.py",
     "client/protocol",
     "controller/control",
     "controller/metadata",
     "controller/raft",
+    "deploy/test_plan.py",
     "system/simulation/test_scripted.py",
+    "tools/addons/backups/test_salvage.py",
+    "tools/cli/test_cluster.py",
+    "tools/cli/test_delete_offsets.py",
     "tools/cli/test_users.py",
 )
-# Of these files, only the tests with real processes are chosen. Together, they run each command and
-# each add-on.
+# Of these files, only the tests with real processes are chosen. They run the other commands
+# and add-ons.
 WITH_PROCESSES = (
     "bench/test_baseline.py",
     "bench/test_runs.py",
     "bench/test_short_runs.py",
     "broker/handlers/test_hidden_transactions.py",
     "client/addons/schemas/test_serializers.py",
-    "client/addons/tracing/test_opentelemetry.py",
     "client/cluster/network/test_tls.py",
     "client/suite/test_admin.py",
     "client/suite/test_groups.py",
@@ -130,7 +136,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_pycollect_makeitem(collector: pytest.Collector, obj: object) -> list[pytest.Item] | None:
-    """Once one of its tests is collected, Hypothesis spends seconds on scanning all modules."""
+    """Leave out Hypothesis tests: once one is collected, Hypothesis scans modules for seconds."""
     return [] if _wants_everyday(collector.config) and is_hypothesis_test(obj) else None
 
 
