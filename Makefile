@@ -8,6 +8,8 @@ WHEELS := --prefer-binary --constraint $(LOCKED)
 INSTALLED := $(VENV)/.installed
 TESTABLE := $(VENV)/.testable
 STAMP := $(VENV)/.complete
+# Each worker collects the tests and starts brokers of its own, so a short run has one less.
+EVERYDAY_WORKERS := $(or $(WORKERS),3)
 WORKERS ?= 4
 PYTEST := $(BIN)/python -m pytest --dist worksteal -q
 TOOL := $(BIN)/python -m dev
@@ -79,7 +81,7 @@ monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Gra
 	@exec $(BIN)/python -m grafana.monitor $(if $(FETCH),--fetch) $(ARGS)
 
 test: $(if $(ARGS),$(STAMP),$(VENV)/.everyday) ## test the core, and each feature with real processes, in three minutes; or run pytest with ARGS=tests/broker/log
-	$(PYTEST) -n $(WORKERS) $(if $(ARGS),$(ARGS),-m everyday)
+	$(PYTEST) -n $(EVERYDAY_WORKERS) $(if $(ARGS),$(ARGS),-m everyday)
 
 # Without this rule, make would find the folder of that name, and report success.
 tests: test

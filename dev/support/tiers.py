@@ -38,6 +38,8 @@ WHOLE = (
     "tools/cli/test_delete_offsets.py",
     "tools/cli/test_users.py",
 )
+# These files within them are left out, because the first import of kio takes seconds.
+_EXCEPT = ("broker/log/test_damaged_batches.py", "client/protocol/test_messages_against_kio.py")
 # Of these files, only the tests with real processes are chosen. They run the other commands
 # and add-ons.
 WITH_PROCESSES = (
@@ -114,8 +116,9 @@ def marked(
 
 
 @cache
-def _is_in(paths: tuple[str, ...], file: Path) -> bool:
-    return not _absolute(paths).isdisjoint((file, *file.parents))
+def _is_chosen(paths: tuple[str, ...], file: Path) -> bool:
+    is_within = not _absolute(paths).isdisjoint((file, *file.parents))
+    return is_within and file not in _absolute(_EXCEPT)
 
 
 @cache
@@ -130,7 +133,7 @@ def _wants_everyday(config: pytest.Config) -> bool:
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Importing the other test files would take each worker longer than many tests."""
     if collection_path.match("test_*.py") and _wants_everyday(config):
-        return None if _is_in(WHOLE + WITH_PROCESSES, collection_path) else True
+        return None if _is_chosen(WHOLE + WITH_PROCESSES, collection_path) else True
     return None
 
 
@@ -146,5 +149,5 @@ def pytest_itemcollected(item: pytest.Function) -> None:
     is_too_slow = markers & _NOT_EVERYDAY or is_hypothesis_test(item.obj)
     if markers & _IMPLY_CI:
         item.add_marker("ci")
-    elif not is_too_slow and _is_in(paths, item.path):
+    elif not is_too_slow and _is_chosen(paths, item.path):
         item.add_marker("everyday")
