@@ -12,7 +12,14 @@ from typing import Any
 
 from pegel_bench.bench import Bench
 from pegel_bench.goals import Against, Goal
-from pegel_bench.load.spec import LoadSpec, records_in
+from pegel_bench.load.spec import (
+    LibraryLoad,
+    ProbeLoad,
+    ProduceLoad,
+    RebalanceLoad,
+    TransactionLoad,
+    records_in,
+)
 from pegel_bench.workloads import crowd
 from pegel_bench.workloads.clients import clients
 from pegel_bench.workloads.consume import consume
@@ -50,14 +57,14 @@ class Section:
 
     name: str
     about: str
-    measure: Callable[[Bench, LoadSpec], None]
+    measure: Callable[[Bench, ProduceLoad], None]
     goals: tuple[Goal, ...]
     clients: tuple[str, ...] = ()
     own_only: bool = False
     settings: Mapping[str, str] = field(default_factory=dict)
 
 
-def measure(bench: Bench, spec: LoadSpec, sections: Sequence[Section]) -> None:
+def measure(bench: Bench, spec: ProduceLoad, sections: Sequence[Section]) -> None:
     """Run the sections in turn; ``spec`` provides seconds, warm-up and seed. Raises PegelError."""
     bench.report.goals.extend(goal for section in sections for goal in section.goals)
     for section in sections:
@@ -273,7 +280,9 @@ def _as_called() -> Section:
         name,
         "Pegel's client and confluent-kafka on the same brokers, called as their users do: "
         f"{records:,} records of 100 B",
-        lambda bench, spec: clients(bench, replace(spec, record_bytes=100), doings, records),
+        lambda bench, spec: clients(
+            bench, replace(LibraryLoad.like(spec), record_bytes=100), doings, records
+        ),
         (),
         (_LIBRDKAFKA,),
     )
@@ -318,13 +327,13 @@ def _crowds() -> Iterator[Section]:
     )
 
 
-def _steady(spec: LoadSpec) -> LoadSpec:
+def _steady(spec: ProduceLoad) -> ProduceLoad:
     return replace(
         spec, acks=-1, rate=1.0, seconds=max(5.0, spec.seconds), warm_up=max(2.0, spec.warm_up)
     )
 
 
-def _read_small(bench: Bench, spec: LoadSpec, drivers: Sequence[str]) -> None:
+def _read_small(bench: Bench, spec: ProduceLoad, drivers: Sequence[str]) -> None:
     """100 MB of 100-byte records in batches of 500 KB, from three partitions."""
     spec = replace(spec, record_bytes=100, batch_records=records_in(500_000, 100), partitions=3)
     consume(bench, spec, drivers, 100.0)
@@ -337,7 +346,7 @@ def _transactions() -> Section:
         "transactions of 1, 10 and 100 records, by 1 and by 100 producers at the same time",
         lambda bench, spec: transactions(
             bench,
-            replace(spec, kind="transactions", driver="pegel", partitions=3),
+            replace(TransactionLoad.like(spec), partitions=3),
             sizes,
             producers,
         ),
@@ -362,7 +371,9 @@ def _groups() -> Iterator[Section]:
         join,
         f"a group of {members} members with {partitions:,} partitions, which one more member joins",
         lambda bench, spec: rebalance(
-            bench, replace(spec, connections=members, partitions=partitions, rate=500.0), PROTOCOLS
+            bench,
+            replace(RebalanceLoad.like(spec), members=members, partitions=partitions, rate=500.0),
+            PROTOCOLS,
         ),
         (
             *_goals(join, {"row": join}, True, {"stable_s": 1.0, "pause_ms": 1.0}),
@@ -407,7 +418,7 @@ def _failover() -> Section:
         "the leader is killed, stopped, terminated; a prober and librdkafka watch",
         lambda bench, spec: failover(
             bench,
-            replace(spec, rate=100.0, seconds=7.0),
+            replace(ProbeLoad.like(spec), rate=100.0, seconds=7.0),
             ["kill", "stop", "terminate"],
             ["raw", _LIBRDKAFKA],
         ),

@@ -23,7 +23,7 @@ from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load import budget
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.latencies import curve_ms, merge, percentiles_ms
-from pegel_bench.load.spec import TOPIC_PREFIX, LoadResult, LoadSpec, by_error
+from pegel_bench.load.spec import TOPIC_PREFIX, Load, LoadResult, ProduceLoad, WriteLoad, by_error
 from pegel_bench.processes import signals_held
 from pegel_bench.result import Report, Row
 from pegel_bench.targets import ADMIN_TIMEOUT, Target, administer
@@ -52,7 +52,7 @@ class Watcher:
     update: Callable[[str, str, list[dict[str, Any]]], None]
     done: Callable[[Row], None] = lambda row: None
     # Called with the loads that are about to run together, and with none when they have ended.
-    begin: Callable[[list[LoadSpec]], None] = lambda specs: None
+    begin: Callable[[list[Load]], None] = lambda specs: None
 
 
 @dataclass
@@ -172,9 +172,9 @@ class Bench:
             with signals_held() if target.cluster is None else contextlib.nullcontext():
                 administer(target, create)
                 is_created = True
-            asker = BlockingClient(target.bootstrap)
-            asker.leaders(name, partitions, ADMIN_TIMEOUT + partitions * _FOR_EACH_PARTITION)
-            asker.close()
+            client = BlockingClient(target.bootstrap)
+            client.leaders(name, partitions, ADMIN_TIMEOUT + partitions * _FOR_EACH_PARTITION)
+            client.close()
             yield name
         finally:
             # A cluster that was started here is removed with everything in it.
@@ -201,9 +201,9 @@ class Bench:
                         f"`pegel topics delete {topic} -b {target.bootstrap}`"
                     )
 
-    def fit(self, target: Target, spec: LoadSpec) -> LoadSpec:
+    def fit(self, target: Target, spec: Load) -> Load:
         """Limit a load to the target's budget. Raises PegelError: the load does not fit."""
-        if spec.kind in {"consume", "queue"}:
+        if not isinstance(spec, WriteLoad):
             return spec
         space = self.space[target.name]
         for waited in range(_SPACE_WAIT_SECONDS):
@@ -217,7 +217,7 @@ class Bench:
             space.expect_only(allowed, self.replication)
         return budget.fitted(spec, allowed, self.processes)
 
-    def shrink_megabytes(self, spec: LoadSpec) -> None:
+    def shrink_megabytes(self, spec: WriteLoad) -> None:
         """Reduce the default of ``--megabytes`` to a size that fits the budget of every target."""
         least = min(space.usual(self.replication) for space in self.space.values())
         fitting = max(1.0, budget.fillable_bytes(spec, least) // 1e6)
@@ -225,9 +225,7 @@ class Bench:
             self.setup["megabytes"] = self.report.setup["megabytes"] = fitting
             self.watcher.say(f"to stay within the budget, --megabytes is {fitting:g}")
 
-    def load(
-        self, target: Target, spec: LoadSpec, text: str, *, measured: bool = True
-    ) -> LoadResult:
+    def load(self, target: Target, spec: Load, text: str, *, measured: bool = True) -> LoadResult:
         """Run one load, showing its progress. Raises PegelError."""
         checked_at = time.monotonic()
         proxies = delay.ProxyLoad()
@@ -254,15 +252,15 @@ class Bench:
         return result
 
     @contextlib.contextmanager
-    def watched(self, specs: list[LoadSpec]) -> Iterator[None]:
+    def watched(self, specs: Sequence[Load]) -> Iterator[None]:
         """Report the loads to the watcher for the duration of the block."""
-        self.watcher.begin(specs)
+        self.watcher.begin(list(specs))
         try:
             yield
         finally:
             self.watcher.begin([])
 
-    def warm(self, target: Target, spec: LoadSpec) -> None:
+    def warm(self, target: Target, spec: WriteLoad) -> None:
         """Before a target's first measurement, run a similar load, and discard the result."""
         if target.warm or self.interrupt.asked:
             return
@@ -278,8 +276,10 @@ class Bench:
             spec.seconds = self.setup["first_warm_up"]
             self.load(target, spec, "first warm-up")
 
-    def _warm_jvms(self, target: Target, spec: LoadSpec) -> None:
-        small = replace(spec, batch_records=1, in_flight=16, seconds=STEP_SECONDS)
+    def _warm_jvms(self, target: Target, spec: WriteLoad) -> None:
+        small = replace(spec, batch_records=1, seconds=STEP_SECONDS)
+        if isinstance(small, ProduceLoad):
+            small.in_flight = 16
 
         def step() -> float:
             if self.interrupt.asked:
@@ -290,14 +290,14 @@ class Bench:
         target.is_steady = warm_until_steady(step, _JVM_STEPS_MIN)
 
     def measure(
-        self, target: Target, spec: LoadSpec, case: dict[str, Any], workload: str, number: int
+        self, target: Target, spec: Load, case: dict[str, Any], workload: str, number: int
     ) -> Row:
         """Measure one load on an existing topic, and return it as a row. Raises PegelError."""
         spec.pids = list(target.pids().values())
         text = ", ".join(f"{k} {v}" for k, v in case.items())
         row = to_row(self.load(target, spec, text), target, case, workload, number)
         row.client = spec.driver
-        if spec.rate:
+        if isinstance(spec, WriteLoad) and spec.rate:
             row.figures["offered_per_s"] = spec.rate * spec.batch_records
         row.unacknowledged = int(row.figures["failed"])
         row.ok = row.ok and not row.unacknowledged

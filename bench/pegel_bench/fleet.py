@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import json
-import math
 import selectors
 import signal
 import subprocess
@@ -16,7 +14,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import IO, Any
 
 from pegel.errors import PegelError
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import Load, LoadResult
 from pegel_bench.processes import ending_signals
 
 _STOP_WAIT = 10.0
@@ -71,7 +69,7 @@ class Interrupt:
             raise KeyboardInterrupt
 
 
-def run_workers(spec: LoadSpec, processes: int, interrupt: Interrupt, watch: Watch) -> LoadResult:
+def run_workers(spec: Load, processes: int, interrupt: Interrupt, watch: Watch) -> LoadResult:
     """Run one load on ``processes`` processes that start together; returns their combined result.
 
     ``watch`` is given the phase and the latest figures of each worker, a few times a second.
@@ -79,20 +77,11 @@ def run_workers(spec: LoadSpec, processes: int, interrupt: Interrupt, watch: Wat
     Raises:
         PegelError: a worker failed; with its own message.
     """
-    specs = [
-        dataclasses.replace(
-            spec,
-            worker=n,
-            workers=processes,
-            rate=spec.rate / processes,
-            max_bytes=math.ceil(spec.max_bytes / processes),
-        )
-        for n in range(processes)
-    ]
+    specs = [spec.for_worker(n, processes) for n in range(processes)]
     return add_up(run_together(specs, interrupt, watch))
 
 
-def run_together(specs: Sequence[LoadSpec], interrupt: Interrupt, watch: Watch) -> list[LoadResult]:
+def run_together(specs: Sequence[Load], interrupt: Interrupt, watch: Watch) -> list[LoadResult]:
     """Run loads that start at the same moment, each in its own process. Raises PegelError."""
     workers = [_Worker(spec) for spec in specs]
     try:
@@ -130,7 +119,7 @@ def _follow(workers: Sequence[_Worker], interrupt: Interrupt, watch: Watch) -> l
 class _Worker:
     """One worker process."""
 
-    def __init__(self, spec: LoadSpec) -> None:
+    def __init__(self, spec: Load) -> None:
         self.ready = False
         self.phase = "start"
         self.figures: dict[str, Any] = {}

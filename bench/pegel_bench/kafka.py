@@ -274,13 +274,13 @@ class KafkaCluster:
             time.sleep(0.02)
 
     def _knows_all(self, node: KafkaNode) -> bool:
-        asker = BlockingClient(node.client, timeout=1.0 if self._authority is None else 5.0)
+        client = BlockingClient(node.client, timeout=1.0 if self._authority is None else 5.0)
         try:
-            return asker.broker_count() >= self._broker_count
+            return client.broker_count() >= self._broker_count
         except (OSError, PegelError):
             return False
         finally:
-            asker.close()
+            client.close()
 
     def kill(self, node_id: int) -> None:
         """SIGKILL."""

@@ -238,11 +238,11 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
 
 def _given(name: str, bootstrap: str, timeout: float) -> Target:
     """An existing cluster; if it does not respond, the measurement will report that."""
-    asker = BlockingClient(bootstrap, _ASK_TIMEOUT)
+    client = BlockingClient(bootstrap, _ASK_TIMEOUT)
     try:
-        software = asker.software()
+        software = client.software()
     except PegelError:
         software = "unknown"
     finally:
-        asker.close()
+        client.close()
     return Target(name, bootstrap, f"{software} at {bootstrap}", timeout=timeout)

@@ -34,14 +34,14 @@ class TestedKafka(KafkaCluster):
     def is_whole(self) -> bool:
         """Whether every replica has caught up with its leader, according to each broker."""
         for node in self.nodes.values():
-            asker = BlockingClient(node.client, timeout=2.0)
+            client = BlockingClient(node.client, timeout=2.0)
             try:
-                if asker.broker_count() < len(self.nodes) or not asker.all_in_sync():
+                if client.broker_count() < len(self.nodes) or not client.all_in_sync():
                     return False
             except (OSError, PegelError):
                 return False
             finally:
-                asker.close()
+                client.close()
         return True
 
     def heal(self) -> None:

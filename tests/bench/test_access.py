@@ -27,11 +27,11 @@ async def test_plain_sockets_authenticate() -> None:
 
         def ask(**chosen: str) -> int:
             access.log_in_all(USER | chosen)
-            asker = BlockingClient(f"{host}:{port}")
+            client = BlockingClient(f"{host}:{port}")
             try:
-                return asker.broker_count()
+                return client.broker_count()
             finally:
-                asker.close()
+                client.close()
 
         for mechanism in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"):
             assert await asyncio.to_thread(ask, mechanism=mechanism) == 1

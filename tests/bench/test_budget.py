@@ -12,11 +12,11 @@ from pegel_bench.bench import Bench, Watcher
 from pegel_bench.disk_space import BLIND_BUDGET, DiskSpace, _ask_brokers
 from pegel_bench.fleet import Interrupt
 from pegel_bench.load.budget import Allowance, fitted
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import EndToEndLoad, ProduceLoad
 from pegel_bench.targets import Target
 
 MB = 1_000_000
-SPEC = LoadSpec(bootstrap="", topic="", record_bytes=1000)
+SPEC = ProduceLoad(bootstrap="", topic="", record_bytes=1000)
 
 
 def test_half_of_the_free_space_stays_free_even_if_all_replicas_share_a_disk():
@@ -53,7 +53,7 @@ def test_an_open_loop_is_shortened_and_keeps_its_rate():
 @pytest.mark.parametrize("size", ["records", "max_bytes", "batch_records"])
 def test_a_load_of_a_fixed_size_is_refused(size):
     with pytest.raises(PegelError, match=r"its budget is 1\.0 MB: .*--budget"):
-        fitted(replace(SPEC, **{size: MB}), MB)
+        fitted(replace(EndToEndLoad.like(SPEC), **{size: MB}), MB)
 
 
 def test_the_warm_up_cannot_spend_the_budget_of_the_measurement():

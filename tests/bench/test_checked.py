@@ -18,7 +18,7 @@ from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.consuming import Meter
 from pegel_bench.load.control import Control
 from pegel_bench.load.replication import await_replicas
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import ConsumeLoad, LoadResult, ProduceLoad
 from tests.bench.running import bench, finished, honest
 
 pytestmark = pytest.mark.nightly
@@ -109,7 +109,7 @@ async def test_a_topic_that_lost_records_is_not_read() -> None:
 
 def read(*runs: tuple[int, int, int, int]) -> LoadResult:
     """(partition, first offset, end, records) of a topic with 10, 10 and no records."""
-    meter = Meter(LoadSpec(bootstrap="", topic="t"), ALONE, {0: 10, 1: 10, 2: 0})
+    meter = Meter(ConsumeLoad(bootstrap="", topic="t"), ALONE, {0: 10, 1: 10, 2: 0})
     for partition, base, end, records in runs:
         meter.take(partition, base, end, records, 100 * records)
     return meter.finish()
@@ -181,7 +181,9 @@ async def test_with_acks_1_cpu_time_counts_until_the_replicas_are_complete(
             "total_cpu_seconds",
             lambda _: float(len(cluster.requests(ListOffsetsRequest))),
         )
-        spec = LoadSpec(bootstrap=cluster.bootstrap, topic="t", acks=1, seconds=0.05, warm_up=0.01)
+        spec = ProduceLoad(
+            bootstrap=cluster.bootstrap, topic="t", acks=1, seconds=0.05, warm_up=0.01
+        )
         result = await asyncio.to_thread(lambda: raw_produce.RawProduce(spec, ALONE).run())
         assert result.broker_cpu_seconds == 3
         assert result.replication_seconds >= 0.002
@@ -190,14 +192,14 @@ async def test_with_acks_1_cpu_time_counts_until_the_replicas_are_complete(
 
 
 async def test_replicas_are_awaited_across_leader_changes_but_not_for_ever() -> None:
-    def wait(asker: BlockingClient, longest_wait: float) -> int:
-        return await_replicas(asker, "t", {0: 7}, longest_wait)[1]
+    def wait(client: BlockingClient, longest_wait: float) -> int:
+        return await_replicas(client, "t", {0: 7}, longest_wait)[1]
 
     async with FakeCluster() as cluster:
         partition = cluster.add_topic("t").partitions[0]
-        asker = BlockingClient(cluster.bootstrap)
-        assert await asyncio.to_thread(wait, asker, 0.01) == 7
+        client = BlockingClient(cluster.bootstrap)
+        assert await asyncio.to_thread(wait, client, 0.01) == 7
         partition.log_end_offset = 7
         cluster.script(ApiKey.LIST_OFFSETS, ErrorCode.NOT_LEADER_OR_FOLLOWER)
-        assert await asyncio.to_thread(wait, asker, 10.0) == 0
-        asker.close()
+        assert await asyncio.to_thread(wait, client, 10.0) == 0
+        client.close()

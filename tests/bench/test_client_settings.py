@@ -10,7 +10,7 @@ from pegel.errors import PegelError
 from pegel_bench.load import librdkafka
 from pegel_bench.load.consuming import Meter, _consume_librdkafka
 from pegel_bench.load.control import Control
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ConsumeLoad, ProduceLoad
 
 confluent_kafka = pytest.importorskip("confluent_kafka")
 
@@ -24,7 +24,7 @@ def test_the_users_settings_override_those_of_the_load(monkeypatch: pytest.Monke
 
     monkeypatch.setattr(confluent_kafka, "Producer", make)
     monkeypatch.setattr(confluent_kafka, "Consumer", make)
-    spec = LoadSpec(
+    spec = ProduceLoad(
         bootstrap="127.0.0.1:1",
         topic="t",
         driver="librdkafka",
@@ -32,8 +32,9 @@ def test_the_users_settings_override_those_of_the_load(monkeypatch: pytest.Monke
     )
     with pytest.raises(PegelError, match="made"):
         librdkafka.run(spec, cast("Control", None))
+    reading = ConsumeLoad(bootstrap=spec.bootstrap, client_settings=spec.client_settings)
     with pytest.raises(PegelError, match="made"):
-        _consume_librdkafka(spec, cast("Meter", None))
+        _consume_librdkafka(reading, cast("Meter", None))
     produced, consumed = taken
     assert produced["linger.ms"] == "7"
     assert consumed["max.partition.fetch.bytes"] == "10"

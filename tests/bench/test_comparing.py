@@ -11,7 +11,7 @@ from dev.support.fake_broker import FakeCluster
 from pegel_bench.cli import bench as command
 from pegel_bench.limits import Limits
 from pegel_bench.load import budget
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.load.values import Values
 from pegel_bench.notes import merged
 from pegel_bench.report.goals import misses
@@ -66,7 +66,7 @@ def test_a_payload_file_of_blank_lines_is_called_empty(tmp_path):
 def test_lines_of_any_length_fit_the_batch_and_the_budget(tmp_path):
     lines = [b"a" * 10] * 9 + [b"b" * 910]
     (tmp_path / "lines").write_bytes(b"\n".join(lines))
-    spec = LoadSpec(
+    spec = ProduceLoad(
         bootstrap="",
         topic="",
         payload_file=str(tmp_path / "lines"),
@@ -179,7 +179,7 @@ def test_with_a_delay_no_record_is_acknowledged_by_all_before_a_round_trip():
 def test_the_rows_of_latency_are_ordered_by_client_then_mode_then_rate():
     run = MagicMock(targets=[])
     run.turns.return_value = [(1, MagicMock())]
-    spec = LoadSpec(kind="produce", bootstrap="", topic="", rate=5)
+    spec = ProduceLoad(bootstrap="", topic="", rate=5)
     latency(run, spec, ["open", "one"], ["1"], ["raw", "pegel"], more_rates=[7])
     loads = [call.args[1] for call in run.measure.call_args_list]
     assert [(load.driver, load.rate) for load in loads] == [

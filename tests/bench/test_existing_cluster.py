@@ -108,8 +108,8 @@ def test_deleted_records_are_not_lost_but_those_beyond_the_end_are(cluster, clie
     client.admin.delete_records({("trimmed", 0): 4})
     ledger = Ledger()
     ledger.add(0, 0, 12)
-    with closing(BlockingClient(cluster.bootstrap)) as asker:
-        verdict = verify(asker, "trimmed", ledger, lambda _: None)
+    with closing(BlockingClient(cluster.bootstrap)) as blocking_client:
+        verdict = verify(blocking_client, "trimmed", ledger, lambda _: None)
     assert verdict == LedgerVerdict(checked=12, lost=2, deleted=4, beyond_end=2)
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from pegel_bench.bench import Bench, Watcher
 from pegel_bench.fleet import Interrupt
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LoadResult, ProbeLoad
 from pegel_bench.result import Row
 from pegel_bench.targets import Target
 from pegel_bench.workloads import failover
@@ -67,7 +67,7 @@ def test_an_interrupted_run_counts_until_ctrl_c_and_not_until_its_planned_end(
     interrupt = Interrupt()
 
     def run(
-        specs: Sequence[LoadSpec], _: Interrupt, watch: Callable[[str, list[dict[str, Any]]], None]
+        specs: Sequence[ProbeLoad], _: Interrupt, watch: Callable[[str, list[dict[str, Any]]], None]
     ) -> list[LoadResult]:
         watch("measure", [{"acknowledged": 1}])
         interrupt.asked = True
@@ -86,7 +86,7 @@ def test_a_client_that_finished_early_has_no_gap_until_the_planned_end(
     times: list[float] = []
 
     def run(
-        specs: Sequence[LoadSpec], _: Interrupt, watch: Callable[[str, list[dict[str, Any]]], None]
+        specs: Sequence[ProbeLoad], _: Interrupt, watch: Callable[[str, list[dict[str, Any]]], None]
     ) -> list[LoadResult]:
         times.append(time.monotonic() - 0.2)
         watch("measure", [{"acknowledged": 1}])  # the failure, whenever that is
@@ -107,7 +107,7 @@ def _row_of(run: Callable[..., Any], monkeypatch: pytest.MonkeyPatch, interrupt:
     monkeypatch.setattr(failover, "run_together", run)
     target = Target("kafka", "127.0.0.1:1", "1", _Cluster())  # type: ignore[arg-type]
     bench = Bench([target], Watcher(lambda text: None, lambda *_: None), interrupt, {})
-    spec = LoadSpec(bootstrap="", topic="t", seconds=10_000.0)
+    spec = ProbeLoad(bootstrap="", topic="t", seconds=10_000.0)
     (row,) = failover._once(bench, target, spec, "kill", "any", ["raw"], 1)
     return row
 
@@ -125,7 +125,7 @@ def test_each_ack_mode_is_measured_by_the_clients_that_can(monkeypatch, acks, ex
 
     monkeypatch.setattr(failover, "_once", once)
     bench = MagicMock(targets=[], **{"turns.return_value": [(1, None)]})
-    spec = LoadSpec(bootstrap="", topic="")
+    spec = ProbeLoad(bootstrap="", topic="")
     failover.failover(bench, spec, ["kill"], ["raw", "pegel"], acks=acks)
     rows = [call.args[0] for call in bench.add.call_args_list]
     assert [(row.acks, row.client, row.case.get("acks")) for row in rows] == expected

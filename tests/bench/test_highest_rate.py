@@ -15,7 +15,7 @@ from pegel_bench.fleet import Interrupt
 from pegel_bench.limits import Limits
 from pegel_bench.load import budget
 from pegel_bench.load.latencies import Latencies
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LoadResult, ProduceLoad
 from pegel_bench.rate_search import PRECISION, STEPS_MAX, Outcome, Step, highest_held, next_rate
 from pegel_bench.report import glance
 from pegel_bench.report.cards import cards
@@ -99,7 +99,7 @@ def search(monkeypatch):
         target = Target("pegel", "", "1", warm=True)
         setup = {"find_rate": True, "max_p99_ms": limit_ms}
         bench = Bench([target], Watcher(print, print), Interrupt(), setup)
-        spec = LoadSpec(bootstrap="", topic="", rate=200.0, seconds=2.0, warm_up=0.5)
+        spec = ProduceLoad(bootstrap="", topic="", rate=200.0, seconds=2.0, warm_up=0.5)
         highest_rate(bench, spec, modes, limit_ms)
         bench.report.goals = Limits(max_p99_ms=limit_ms).goals(bench.report)
         return bench.report, [row for row in bench.report.rows if row.workload == HIGHEST_RATE]

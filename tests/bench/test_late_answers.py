@@ -7,11 +7,11 @@ from types import SimpleNamespace
 from typing import Any
 
 from pegel_bench.load.raw_produce import RawProduce
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 
 
 def test_responses_to_abandoned_requests_are_ignored() -> None:
-    spec = LoadSpec(bootstrap="127.0.0.1:1", topic="t")
+    spec = ProduceLoad(bootstrap="127.0.0.1:1", topic="t")
     control: Any = SimpleNamespace(stopped=False)
     load = RawProduce(spec, control)
     late = SimpleNamespace(receive=lambda _socket: [memoryview(bytes(64))])

@@ -18,7 +18,7 @@ from pegel.protocol.record_batch.compression import Codec
 from pegel_bench.bench import to_row
 from pegel_bench.fleet import Interrupt, run_workers
 from pegel_bench.load import budget
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import EndToEndLoad, LoadResult, ProduceLoad, TransactionLoad
 from pegel_bench.targets import Target
 from tests.bench.reports import report
 from tests.bench.running import bench, finished, honest, row_of
@@ -31,11 +31,9 @@ async def run(cluster, arguments):
     return await finished(await bench(*arguments.split(), "-b", cluster.bootstrap))
 
 
-def spec_on(cluster, partitions=1, **fields):
+def spec_on(cluster, partitions=1, kind=ProduceLoad, **fields):
     cluster.add_topic("t", partitions)
-    return LoadSpec(
-        bootstrap=cluster.bootstrap, topic="t", partitions=partitions, warm_up=0, **fields
-    )
+    return kind(bootstrap=cluster.bootstrap, topic="t", partitions=partitions, warm_up=0, **fields)
 
 
 async def load(spec):
@@ -51,7 +49,7 @@ def batches_sent(cluster):
     ]
 
 
-@pytest.mark.parametrize(("kind", "driver"), [("produce", "raw"), ("end-to-end", "pegel")])
+@pytest.mark.parametrize(("kind", "driver"), [(ProduceLoad, "raw"), (EndToEndLoad, "pegel")])
 async def test_records_that_may_still_be_on_their_way_are_not_lost(kind, driver):
     async with FakeCluster() as cluster:
         cluster.script(ApiKey.PRODUCE, *[lambda *_: None] * 4)
@@ -160,7 +158,7 @@ async def test_lines_that_are_longer_than_the_mean_stay_within_the_budget(tmp_pa
         (tmp_path / "values").write_text("x" * 3000)
         spec = spec_on(
             cluster,
-            kind="end-to-end",
+            kind=EndToEndLoad,
             driver="pegel",
             records=20,
             payload_file=f"{tmp_path}/values",
@@ -172,14 +170,16 @@ async def test_lines_that_are_longer_than_the_mean_stay_within_the_budget(tmp_pa
 
 async def test_each_producer_writes_to_each_partition():
     async with FakeCluster() as cluster:
-        await load(spec_on(cluster, 4, kind="end-to-end", driver="pegel", records=8, connections=2))
+        await load(spec_on(cluster, 4, kind=EndToEndLoad, driver="pegel", records=8, producers=2))
         assert len({(index, header.producer_id) for index, header in batches_sent(cluster)}) == 8
 
 
 async def test_transactions_are_compressed():
     async with FakeCluster() as cluster:
         await load(
-            spec_on(cluster, kind="transactions", compression="gzip", batch_records=20, max_bytes=1)
+            spec_on(
+                cluster, kind=TransactionLoad, compression="gzip", batch_records=20, max_bytes=1
+            )
         )
         assert {header.codec for _, header in batches_sent(cluster)} == {Codec.GZIP}
 

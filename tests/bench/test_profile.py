@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.report.flames import flames
 from pegel_bench.report.profile import write_flames, write_table
 from pegel_bench.sampled import Sampler
@@ -91,7 +91,7 @@ def test_modes_and_roles_are_side_by_side(tmp_path: Path) -> None:
 @pytest.mark.nightly
 def test_a_cluster_reports_its_work_for_a_record() -> None:
     said: list[str] = []
-    load = LoadSpec(bootstrap="", topic="", seconds=1.0, in_flight=1)
+    load = ProduceLoad(bootstrap="", topic="", seconds=1.0, in_flight=1)
     found = profile(("1", "all"), load, said.append)
     assert [(one.acks, one.role) for one in found] == [
         (acks, role) for acks in ("1", "all") for role in ("leader", "followers")

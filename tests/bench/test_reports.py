@@ -13,7 +13,7 @@ from rich.console import Console
 from pegel_bench.bench import to_row
 from pegel_bench.fleet import add_up
 from pegel_bench.load.latencies import Latencies, curve_ms, merge, percentiles_ms
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import ConsumeLoad, LoadResult, ProduceLoad
 from pegel_bench.report import svg
 from pegel_bench.report.figures import HEADLINE
 from pegel_bench.report.files import document
@@ -217,8 +217,8 @@ def _samples(metrics: Metrics) -> dict[tuple[str, str, str], float]:
     }
 
 
-def _load(acks: int = -1, rate: float = 0.0) -> LoadSpec:
-    return LoadSpec(bootstrap="", topic="t", acks=acks, rate=rate)
+def _load(acks: int = -1, rate: float = 0.0) -> ProduceLoad:
+    return ProduceLoad(bootstrap="", topic="t", acks=acks, rate=rate)
 
 
 def test_metrics_include_running_and_completed_loads() -> None:
@@ -253,7 +253,7 @@ def test_records_and_bytes_are_counted_for_each_ack_mode() -> None:
             told = {"sent": 10 * part, "acknowledged": acknowledged * part, "bytes": 800 * part}
             metrics.update("", "measure", [told])
         metrics.begin([])
-    metrics.begin([LoadSpec(bootstrap="", topic="t", kind="consume")])
+    metrics.begin([ConsumeLoad()])
     metrics.update("", "measure", [{"acknowledged": 5, "bytes": 500}])
     samples = _samples(metrics)
     modes = "0", "1", "all"

@@ -57,7 +57,7 @@ class Built:
 def create_topics(cluster: Cluster) -> None:
     """Raises PegelError, ClusterError."""
     safe = {"min.insync.replicas": 2}
-    asker = BlockingClient(cluster.bootstrap)
+    blocking_client = BlockingClient(cluster.bootstrap)
     with pegel.Client(cluster.bootstrap) as client:
         for name, partitions in (
             (names.EVENTS, names.EVENT_PARTITIONS),
@@ -69,9 +69,11 @@ def create_topics(cluster: Cluster) -> None:
                 name, partitions=partitions, replication=3, config=safe, timeout=_TIMEOUT
             )
         try:
-            asker.coordinators([names.BUSY_GROUP], _TIMEOUT)  # this creates the internal topic
+            blocking_client.coordinators(
+                [names.BUSY_GROUP], _TIMEOUT
+            )  # this creates the internal topic
         finally:
-            asker.close()
+            blocking_client.close()
         busy = partition_for(names.BUSY_GROUP, names.OFFSETS_PARTITIONS)
         replicas = client.admin.describe_topic(names.OFFSETS).partitions[busy].replicas
         # Replicas compact independently, so on one machine more of them would only compete for

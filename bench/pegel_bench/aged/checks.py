@@ -25,21 +25,21 @@ _OFFSET_FETCH_VERSION = 5
 _SAMPLE = 97
 
 
-def committed_offset(asker: BlockingClient, group: str, topic: str) -> int:
+def committed_offset(client: BlockingClient, group: str, topic: str) -> int:
     """The group's offset for partition 0, or -1; without retries. Raises OSError, PegelError."""
-    address = asker.coordinators([group], 0.0)[group]
+    address = client.coordinators([group], 0.0)[group]
     wanted = OffsetFetchRequestTopic(name=topic, partition_indexes=[0])
     request = OffsetFetchRequest(group_id=group, topics=[wanted])
-    response = asker.ask(address, request, _OFFSET_FETCH_VERSION, OffsetFetchResponse)
+    response = client.ask(address, request, _OFFSET_FETCH_VERSION, OffsetFetchResponse)
     if code := response.error_code or response.topics[0].partitions[0].error_code:
         raise broker_error(code, f"group {group}")
     return response.topics[0].partitions[0].committed_offset
 
 
-def idle_offsets(asker: BlockingClient, history: History) -> dict[int, int]:
+def idle_offsets(client: BlockingClient, history: History) -> dict[int, int]:
     """The committed offsets of some idle groups, by their number. Raises OSError, PegelError."""
     return {
-        number: committed_offset(asker, names.idle_group(number), names.WATCHED)
+        number: committed_offset(client, names.idle_group(number), names.WATCHED)
         for number in range(0, history.groups, min(_SAMPLE, max(1, history.groups // 10)))
     }
 
@@ -75,11 +75,11 @@ def check_times(client: pegel.Client, history: History) -> Iterator[str]:
             yield f"lookup by time: {names.EVENTS}-{partition} gives offset {found} of {end}"
 
 
-def check_table(asker: BlockingClient, history: History) -> Iterator[str]:
+def check_table(client: BlockingClient, history: History) -> Iterator[str]:
     """Compaction has left one record for each key, the newest."""
     offset = records = 0
     while offset < history.keys + history.updates:
-        data = asker.fetch(names.TABLE, 0, offset, _FETCH_BYTES)
+        data = client.fetch(names.TABLE, 0, offset, _FETCH_BYTES)
         batches = list(iter_batches(data))
         if not batches:
             break

@@ -68,14 +68,14 @@ class NodeGauge:
 
     def _run(self) -> None:
         (address,) = parse_bootstrap(self._node.client)
-        with contextlib.closing(BlockingClient(self._node.client, TIMEOUT)) as asker:
+        with contextlib.closing(BlockingClient(self._node.client, TIMEOUT)) as client:
             answered_by = 0
             while not self._ends.wait(_PROBE_PAUSE):
                 pid = self._node.pid
                 self._peaks.resident_mb = max(self._peaks.resident_mb, resident_mb(pid))
                 with contextlib.suppress(OSError, PegelError):  # it was killed
                     before = _main_thread_seconds(pid)
-                    asker.ask(address, ApiVersionsRequest(), 0, ApiVersionsResponse)
+                    client.ask(address, ApiVersionsRequest(), 0, ApiVersionsResponse)
                     after = _main_thread_seconds(pid)
                     if answered_by == pid:  # the first request may wait for the start
                         self._peaks.pause = max(self._peaks.pause, after[0] - before[0])

@@ -98,7 +98,7 @@ class Trial:
         self._cluster, self._history, self._built = cluster, history, built
         self._compaction, self._empty_start, self._say = compaction, empty_start, say
         self._result = Result(built.history_bytes, built.table_bytes)
-        self._asker = BlockingClient(cluster.bootstrap)
+        self._blocking_client = BlockingClient(cluster.bootstrap)
         self._client = pegel.Client(cluster.bootstrap)
         self._gauges = {node_id: NodeGauge(cluster, node_id) for node_id in cluster.nodes}
         self._loads = [
@@ -113,7 +113,7 @@ class Trial:
         """Raises ClusterError or PegelError if the cluster does not recover from a step."""
         with contextlib.ExitStack() as stack:
             stack.enter_context(self._client)
-            stack.callback(self._asker.close)
+            stack.callback(self._blocking_client.close)
             stack.callback(self._client_gauge.stop)
             for gauge in self._gauges.values():
                 stack.callback(gauge.stop)
@@ -173,7 +173,7 @@ class Trial:
     def _kill_coordinator(self) -> None:
         self._elect_preferred("leaders move back")
         until(self._busy_group_answers, "the groups are loaded")
-        address = self._asker.coordinators([names.BUSY_GROUP], 60.0)[names.BUSY_GROUP]
+        address = self._blocking_client.coordinators([names.BUSY_GROUP], 60.0)[names.BUSY_GROUP]
         nodes = self._cluster.nodes
         victim = next(n for n in nodes if parse_bootstrap(nodes[n].client)[0] == address)
         self._spare_compaction(victim)
@@ -217,7 +217,7 @@ class Trial:
         offsets: dict[int, int] = {}
 
         def has_offsets() -> bool:  # coordinators may still be moving back
-            offsets.update(checks.idle_offsets(self._asker, self._history))
+            offsets.update(checks.idle_offsets(self._blocking_client, self._history))
             return True
 
         until(has_offsets, "all groups are loaded")
@@ -227,7 +227,9 @@ class Trial:
         with self._step("topic with offsets deleted"):
             admin.delete_topic(names.WATCHED)
             until(
-                lambda: set(checks.idle_offsets(self._asker, self._history).values()) == {-1},
+                lambda: (
+                    set(checks.idle_offsets(self._blocking_client, self._history).values()) == {-1}
+                ),
                 "the offsets of the deleted topic are gone",
                 pause=0.2,
             )
@@ -237,7 +239,7 @@ class Trial:
 
     def _busy_group_answers(self) -> bool:
         """Raises OSError or PegelError until it has a coordinator."""
-        offset = checks.committed_offset(self._asker, names.BUSY_GROUP, names.EVENTS)
+        offset = checks.committed_offset(self._blocking_client, names.BUSY_GROUP, names.EVENTS)
         if offset != self._history.commits - 1:
             self._result.findings.append(f"offsets: the busy group is back at offset {offset}")
         return True
@@ -266,7 +268,7 @@ class Trial:
 
     def _until_in_sync(self) -> None:
         def in_sync() -> bool:
-            return self._asker.broker_count() == 3 and self._asker.all_in_sync()
+            return self._blocking_client.broker_count() == 3 and self._blocking_client.all_in_sync()
 
         until(in_sync, "all replicas are in sync", pause=0.2)
 
@@ -339,7 +341,7 @@ class Trial:
             result.findings.append(f"stalled: {self._copying.failed}")
         result.findings += map(str, self._copying.findings(deletes_old=False))
         result.transactions = self._copying.committed
-        result.findings += checks.check_table(self._asker, self._history)
+        result.findings += checks.check_table(self._blocking_client, self._history)
         result.findings += (
             f"lost: {written.path} no longer begins with its history"
             for written in self._built.events

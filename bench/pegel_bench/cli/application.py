@@ -127,12 +127,15 @@ def end_to_end(**options: Any) -> None:
 
 
 def _load(setup: dict[str, Any], seed: int, **more: Any) -> Any:
+    from pegel_bench.load.spec import EndToEndLoad
+
     return load_spec(
         setup,
         seed,
+        EndToEndLoad,
         records=setup["records"] or 0,
         partitions=setup["partitions"],
-        connections=setup["producers"],
+        producers=setup["producers"],
         keys=setup["keys"],
         groups=setup["groups"],
         members=setup["members"],

@@ -48,12 +48,12 @@ def split_options(options: dict[str, Any]) -> tuple[dict[str, Any], dict[str, An
     return shared, options
 
 
-def load_spec(setup: dict[str, Any], seed: int, **more: Any) -> Any:
-    from pegel_bench.load.spec import LoadSpec
+def load_spec(setup: dict[str, Any], seed: int, kind: Any = None, **more: Any) -> Any:
+    from pegel_bench.load.spec import ProduceLoad
 
     names = ("record_bytes", "compression", "seconds", "warm_up")
     fields = {name: setup[name] for name in names if name in setup}
-    return LoadSpec(bootstrap="", topic="", seed=seed, **(fields | more))
+    return (kind or ProduceLoad)(seed=seed, **(fields | more))
 
 
 def client_settings_of(

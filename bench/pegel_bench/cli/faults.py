@@ -101,7 +101,11 @@ def failover(**options: Any) -> None:
     acks = choices(setup["acks"], ACKS, "--acks")
     if "0" in acks and set(drivers) == {"raw"}:
         raise click.UsageError("the raw client needs responses: for --acks 0, use --client pegel")
-    spec = load_spec(setup, shared["seed"], rate=setup["rate"], delay_ms=setup["delay_ms"] or 0.0)
+    from pegel_bench.load.spec import ProbeLoad
+
+    spec = load_spec(
+        setup, shared["seed"], ProbeLoad, rate=setup["rate"], delay_ms=setup["delay_ms"] or 0.0
+    )
     setup["first_warm_up"] = 0.0
 
     from pegel_bench.workloads.failover import failover

@@ -57,11 +57,12 @@ def transactions(**options: Any) -> None:
     producers = numbers(setup["producers"], "--producers")
     if setup["processes"] > 1:
         raise click.BadParameter("this load supports only 1 process", param_hint="--processes")
+    from pegel_bench.load.spec import TransactionLoad
+
     spec = load_spec(
         setup,
         shared["seed"],
-        kind="transactions",
-        driver="pegel",
+        TransactionLoad,
         partitions=setup["partitions"],
     )
 
@@ -130,10 +131,13 @@ def rebalance(**options: Any) -> None:
     protocols = choices(setup["protocols"], PROTOCOLS, "--protocol")
     if setup["partitions"] <= setup["members"]:
         raise click.BadParameter("each member needs a partition", param_hint="--partitions")
+    from pegel_bench.load.spec import RebalanceLoad
+
     spec = load_spec(
         setup,
         shared["seed"],
-        connections=setup["members"],
+        RebalanceLoad,
+        members=setup["members"],
         partitions=setup["partitions"],
         rate=setup["rate"],
     )
@@ -230,13 +234,14 @@ def clients(**options: Any) -> None:
     which it stops fetching for a second whenever its queue is full.
     """
     from pegel_bench.load.clients import CLIENTS, DOINGS
+    from pegel_bench.load.spec import LibraryLoad
 
     shared, setup = split_options(options)
     refuse_costs(shared, "clients")
     doings = choices(setup["doings"], DOINGS, "--doing")
     compared = choices(setup["compared"], CLIENTS, "--client")
     check_drivers(compared)
-    spec = replace(load_spec(setup, shared["seed"]), lines=setup["lines"])
+    spec = replace(load_spec(setup, shared["seed"], LibraryLoad), lines=setup["lines"])
     spec.client_settings["fetch.queue.backoff.ms"] = "10"
     setup["first_warm_up"] = 0.0
 

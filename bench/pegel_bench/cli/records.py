@@ -317,7 +317,6 @@ def consume(**options: Any) -> None:
         setup,
         shared["seed"],
         partitions=setup["partitions"],
-        fetch_bytes=setup["fetch_bytes"],
         batch_records=records_in(500_000, setup["record_bytes"]),
         client_settings=client_settings,
     )
@@ -327,6 +326,6 @@ def consume(**options: Any) -> None:
     def work(bench: Any) -> None:
         if not given("megabytes"):
             bench.shrink_megabytes(spec)
-        consume(bench, spec, drivers, setup["megabytes"])
+        consume(bench, spec, drivers, setup["megabytes"], setup["fetch_bytes"])
 
     run(shared, setup, work)

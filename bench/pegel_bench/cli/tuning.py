@@ -154,11 +154,11 @@ def profile(
     modes = choices(acks, ACKS, "--acks")
     from pegel.errors import PegelError
     from pegel.testing import ClusterError
-    from pegel_bench.load.spec import LoadSpec, records_in
+    from pegel_bench.load.spec import ProduceLoad, records_in
     from pegel_bench.report.profile import write_flames, write_table
     from pegel_bench.workloads.profile import profile
 
-    load = LoadSpec(
+    load = ProduceLoad(
         bootstrap="",
         topic="",
         record_bytes=record_bytes,

@@ -30,7 +30,7 @@ from pegel_bench.load.deliveries import GroupReading, missing
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.payloads import payloads_in
 from pegel_bench.load.selector import exact_selector
-from pegel_bench.load.spec import SETTLED_WITHIN, LoadResult, LoadSpec, reason_of
+from pegel_bench.load.spec import SETTLED_WITHIN, EndToEndLoad, LoadResult, reason_of
 from pegel_bench.load.values import endless_values
 from pegel_bench.processes import total_cpu_seconds
 
@@ -47,7 +47,7 @@ _INTERRUPTED_DRAIN = 5.0
 _BUSY = 0.5
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
+def run(spec: EndToEndLoad, control: Control) -> LoadResult:
     """``histogram``: until the acknowledgement; ``second_histogram``: until a group has a record.
 
     Raises:
@@ -58,7 +58,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
 
 
 class _Application:
-    def __init__(self, spec: LoadSpec, control: Control) -> None:
+    def __init__(self, spec: EndToEndLoad, control: Control) -> None:
         self._spec, self._control = spec, control
         self._result = LoadResult()
         self._acknowledged, self._consumed, self._behind = Latencies(), Latencies(), Latencies()
@@ -82,7 +82,7 @@ class _Application:
     async def run(self) -> LoadResult:
         spec = self._spec
         async with contextlib.AsyncExitStack() as stack:
-            producers = [await self._producer(stack) for _ in range(spec.connections)]
+            producers = [await self._producer(stack) for _ in range(spec.producers)]
             members = [
                 [await self._member(stack, group) for _ in range(spec.members)]
                 for group in range(len(self._groups))
@@ -157,7 +157,7 @@ class _Application:
     async def _send(self, producer: pegel.AsyncProducer, number: int, value: bytes) -> None:
         spec = self._spec
         # Each producer goes through all partitions, and begins with a different one.
-        turn, sender = divmod(number, spec.connections)
+        turn, sender = divmod(number, spec.producers)
         self._unanswered.add(number)
         await producer.send_soon(
             spec.topic,
@@ -290,9 +290,9 @@ class _Application:
         result.verified = not any(group.lacks(self._written) for group in self._groups)
         if result.verified:
             return
-        with contextlib.closing(BlockingClient(spec.bootstrap)) as asker:
-            ends = {p: asker.log_end_offset(spec.topic, p) for p in range(spec.partitions)}
-            starts = {p: asker.start_offset(spec.topic, p) for p in ends}
+        with contextlib.closing(BlockingClient(spec.bootstrap)) as client:
+            ends = {p: client.log_end_offset(spec.topic, p) for p in range(spec.partitions)}
+            starts = {p: client.start_offset(spec.topic, p) for p in ends}
         for group in self._groups:
             group.skip_to(starts)
         deletes = spec.is_compacted or any(starts.values())

@@ -4,10 +4,20 @@ from __future__ import annotations
 
 import sys
 from dataclasses import replace
+from typing import TypeVar
 
 from pegel.errors import PegelError
 from pegel.protocol.record_batch.batch import HEADER_SIZE
-from pegel_bench.load.spec import SETTLED_WITHIN, LoadSpec
+from pegel_bench.load.libraries.meter import CALL
+from pegel_bench.load.spec import (
+    SETTLED_WITHIN,
+    EndToEndLoad,
+    LibraryLoad,
+    ProduceLoad,
+    RebalanceLoad,
+    TransactionLoad,
+    WriteLoad,
+)
 
 NOTE = "stopped early to stay within the byte budget (--budget, and the free disk space)"
 _WARM_UP_SHARE = 0.25
@@ -16,8 +26,10 @@ _FRAMING_BYTES = 16
 _KEY_AND_HEADER_BYTES = 40
 _MARKER_BYTES = 80
 
+_Write = TypeVar("_Write", bound=WriteLoad)
 
-def fitted(spec: LoadSpec, budget: int, processes: int = 1) -> LoadSpec:
+
+def fitted(spec: _Write, budget: int, processes: int = 1) -> _Write:
     """Return a load that stores at most ``budget`` bytes, even if its values do not compress.
 
     Raises:
@@ -31,9 +43,10 @@ def fitted(spec: LoadSpec, budget: int, processes: int = 1) -> LoadSpec:
             f"{budget / 1e6:,.1f} MB: write fewer or smaller records, free disk space on the "
             "brokers, or raise --budget"
         )
-    if spec.payload_file:  # the lines that are drawn may be longer than the mean
+    if isinstance(spec, EndToEndLoad) and spec.payload_file:
+        # The lines that are drawn may be longer than the mean.
         spec = replace(spec, allowed_bytes=budget)
-    if spec.records:
+    if isinstance(spec, EndToEndLoad | LibraryLoad) and spec.records:
         return spec
     if not spec.rate:
         return replace(spec, allowed_records=allowed // processes)
@@ -44,32 +57,35 @@ def fitted(spec: LoadSpec, budget: int, processes: int = 1) -> LoadSpec:
     return replace(spec, warm_up=warm_up, seconds=min(spec.seconds, longest - warm_up))
 
 
-def fillable_bytes(spec: LoadSpec, budget: int) -> float:
+def fillable_bytes(spec: WriteLoad, budget: int) -> float:
     """The bytes of values with which a topic can be filled, with room to spare."""
     return budget / _stored_bytes(spec) * spec.record_bytes / 2
 
 
-def overhead_bytes(spec: LoadSpec) -> float:
+def overhead_bytes(spec: WriteLoad) -> float:
     """What the log stores for each record beside the value."""
     return _stored_bytes(spec) - spec.record_bytes
 
 
-def _stored_bytes(spec: LoadSpec) -> float:
+def _stored_bytes(spec: WriteLoad) -> float:
     """The size of one record in the log, with its share of the batch."""
     # A line that is longer than a whole batch should be is sent in a batch of its own.
-    record = max(spec.record_bytes, spec.longest_value_bytes / spec.batch_records) + _FRAMING_BYTES
-    if spec.kind == "end-to-end" and spec.driver == "pegel":
+    longest = spec.longest_value_bytes if isinstance(spec, ProduceLoad) else 0
+    record = max(spec.record_bytes, longest / spec.batch_records) + _FRAMING_BYTES
+    if isinstance(spec, EndToEndLoad) and spec.driver == "pegel":
         record += _KEY_AND_HEADER_BYTES
-    batch = HEADER_SIZE + (_MARKER_BYTES if spec.kind == "transactions" else 0)
+    batch = HEADER_SIZE + (_MARKER_BYTES if isinstance(spec, TransactionLoad) else 0)
     return record + batch / spec.batch_records
 
 
-def _least_records(spec: LoadSpec, processes: int) -> float:
+def _least_records(spec: WriteLoad, processes: int) -> float:
     """The smallest budget, in records, with which the load still does what it is meant to."""
-    if spec.kind == "rebalance":
+    if isinstance(spec, RebalanceLoad):
         return spec.rate * (spec.warm_up + spec.seconds + SETTLED_WITHIN)
-    if spec.records:
-        return spec.records + spec.rate * spec.warm_up + spec.warm_up_bytes / spec.record_bytes
+    if isinstance(spec, LibraryLoad):
+        return spec.records + CALL
+    if isinstance(spec, EndToEndLoad) and spec.records:
+        return spec.records + spec.rate * spec.warm_up
     filling = spec.max_bytes / spec.record_bytes / (1 - _WARM_UP_SHARE)
     return filling + processes * spec.batch_records / _WARM_UP_SHARE
 
@@ -81,7 +97,7 @@ class Allowance:
         is_spent: the current phase has asked for more than was left, so it has to end.
     """
 
-    def __init__(self, spec: LoadSpec) -> None:
+    def __init__(self, spec: WriteLoad) -> None:
         total = spec.allowed_records or sys.maxsize
         self._left = int(_WARM_UP_SHARE * total)
         self._for_measurement = total - self._left

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import gc
-from dataclasses import replace
 
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.libraries import aio, confluent, pegel_async, pegel_sync
 from pegel_bench.load.libraries.meter import Meter
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LibraryLoad, LoadResult
 
 _CLIENTS = {
     "pegel": pegel_async.TASKS,
@@ -21,12 +20,12 @@ CLIENTS = tuple(_CLIENTS)
 WRITING = ("send_many", "send_soon", "on_delivery", "send")
 _READING = ("batches", "records")
 # Reading as the only member of a group, with automatic commits.
-_IN_GROUP = "_in_group"
-DOINGS = (*WRITING, *_READING, *(doing + _IN_GROUP for doing in _READING))
+IN_GROUP = "_in_group"
+DOINGS = (*WRITING, *_READING, *(doing + IN_GROUP for doing in _READING))
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
-    """Write or read ``spec.records`` records in the way that ``spec.doing`` names.
+def run(spec: LibraryLoad, control: Control) -> LoadResult:
+    """Write or read ``spec.records`` records in the way that ``spec.method`` names.
 
     Raises:
         OSError, PegelError.
@@ -34,17 +33,15 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     gc.enable()  # as in an application
     meter = Meter(spec)
     control.wait_for_go()
-    if spec.doing.endswith(_IN_GROUP):
-        spec = replace(spec, doing=spec.doing.removesuffix(_IN_GROUP), group=spec.topic)
-    _CLIENTS[spec.driver][spec.doing](spec, meter)
+    _CLIENTS[spec.driver][spec.method](spec, meter)
     result = meter.result
     result.sent = result.requests = result.acknowledged
     result.bytes = result.acknowledged * sum(map(len, meter.values)) // len(meter.values)
     result.verified = True
-    if spec.doing in WRITING:
-        asker = BlockingClient(spec.bootstrap)
-        there = sum(asker.end_offset(spec.topic, p) for p in range(spec.partitions))
-        asker.close()
+    if spec.method in WRITING:
+        client = BlockingClient(spec.bootstrap)
+        there = sum(client.end_offset(spec.topic, p) for p in range(spec.partitions))
+        client.close()
         result.lost = max(0, meter.written - there)
         result.doubled = max(0, there - meter.written)
     return result

@@ -18,30 +18,30 @@ from pegel_bench.load.access import access, of_librdkafka
 from pegel_bench.load.blocking_client import Address, BlockingClient, records_of
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import ConsumeLoad, LoadResult
 from pegel_bench.load.wire import FETCH_VERSION, Receiver, connect, fetch_frame
 
 _WAIT = 0.25
 _LIBRDKAFKA_AT_ONCE = 10_000
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
+def run(spec: ConsumeLoad, control: Control) -> LoadResult:
     """Read with the driver that ``spec`` names. Raises OSError, PegelError."""
-    with closing(BlockingClient(spec.bootstrap)) as asker:
+    with closing(BlockingClient(spec.bootstrap)) as client:
         try:
-            return _consume(spec, control, asker)
+            return _consume(spec, control, client)
         finally:
             # Readers report deleted records as errors or gaps, so name the real cause instead.
-            if any(asker.start_offset(spec.topic, p) for p in spec.own_partitions):
+            if any(client.start_offset(spec.topic, p) for p in spec.own_partitions):
                 raise PegelError(
                     "retention has deleted a part of the topic that is to be read: add "
                     "--topic-config retention.bytes=-1 --topic-config retention.ms=-1"
                 )
 
 
-def _consume(spec: LoadSpec, control: Control, asker: BlockingClient) -> LoadResult:
-    leaders = asker.leaders(spec.topic, spec.partitions)
-    ends = {p: asker.end_offset(spec.topic, p) for p in spec.own_partitions}
+def _consume(spec: ConsumeLoad, control: Control, client: BlockingClient) -> LoadResult:
+    leaders = client.leaders(spec.topic, spec.partitions)
+    ends = {p: client.end_offset(spec.topic, p) for p in spec.own_partitions}
     if not any(ends.values()):
         raise PegelError(f"topic {spec.topic} is empty: there is nothing to consume")
     meter = Meter(spec, control, ends)
@@ -64,7 +64,7 @@ class Meter:
     reads a partition from 0 again if ``at_end`` says so.
     """
 
-    def __init__(self, spec: LoadSpec, control: Control, ends: dict[int, int]) -> None:
+    def __init__(self, spec: ConsumeLoad, control: Control, ends: dict[int, int]) -> None:
         self.result = LoadResult()
         self.latencies = Latencies()
         self.positions = dict.fromkeys(ends, 0)
@@ -128,7 +128,7 @@ class Meter:
 class _RawConsume:
     """Fetches over plain sockets; decodes only the header of each batch."""
 
-    def __init__(self, spec: LoadSpec, meter: Meter, leaders: list[Address]) -> None:
+    def __init__(self, spec: ConsumeLoad, meter: Meter, leaders: list[Address]) -> None:
         self._spec, self._meter = spec, meter
         self._partitions: dict[Address, list[int]] = {}
         for partition in spec.own_partitions:
@@ -196,7 +196,7 @@ class _RawConsume:
                 )
 
 
-async def _consume_pegel(spec: LoadSpec, meter: Meter) -> None:
+async def _consume_pegel(spec: ConsumeLoad, meter: Meter) -> None:
     """With Pegel's client, in batches of decoded records."""
     partitions = [(spec.topic, p) for p in spec.own_partitions]
     async with (
@@ -221,7 +221,7 @@ async def _consume_pegel(spec: LoadSpec, meter: Meter) -> None:
                 consumer.seek((spec.topic, batch.partition), 0)
 
 
-def _consume_librdkafka(spec: LoadSpec, meter: Meter) -> None:
+def _consume_librdkafka(spec: ConsumeLoad, meter: Meter) -> None:
     """With confluent-kafka's consumer, many messages per call."""
     from confluent_kafka import Consumer, TopicPartition
 

@@ -19,13 +19,13 @@ from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.link import Link
 from pegel_bench.load.raw_produce import RawProduce
 from pegel_bench.load.rejected_requests import Attempt
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import FETCH_BYTES, EndToEndLoad, LoadResult
 from pegel_bench.load.wire import FETCH_VERSION, fetch_frame, is_retriable
 
 _FETCH_WAIT_MS = 500
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
+def run(spec: EndToEndLoad, control: Control) -> LoadResult:
     """``histogram``: until the acknowledgement; ``second_histogram``: until it was consumed.
 
     Raises:
@@ -53,8 +53,9 @@ class _RawEndToEnd(RawProduce):
     rejected and sent again comes after later ones.
     """
 
-    def __init__(self, spec: LoadSpec, control: Control) -> None:
-        super().__init__(spec, control)
+    def __init__(self, spec: EndToEndLoad, control: Control) -> None:
+        super().__init__(spec, control, more_sockets=spec.partitions if spec.reader_each else 0)
+        self._reader_each = spec.reader_each
         self._consumed = Latencies()
         # (partition, offset) → due time, and whether it is measured. ``_early`` has the time of
         # consumption, if that comes before the acknowledgement.
@@ -67,7 +68,7 @@ class _RawEndToEnd(RawProduce):
 
     def _connect(self) -> None:
         super()._connect()
-        self._consume_from(self._asker.leaders(self.spec.topic, self.spec.partitions))
+        self._consume_from(self._client.leaders(self.spec.topic, self.spec.partitions))
 
     def _on_leaders(self, leaders: list[Address]) -> None:
         super()._on_leaders(leaders)
@@ -81,7 +82,7 @@ class _RawEndToEnd(RawProduce):
         """Start to fetch unread partitions from their leaders, if those can be reached."""
         for partition, offset in list(self._unread.items()):
             address = leaders[partition]
-            key = (address, partition if self.spec.reader_each else 0)
+            key = (address, partition if self._reader_each else 0)
             if key not in self._fetchers:
                 try:
                     fetcher = _FetchLink(address, key)
@@ -104,7 +105,7 @@ class _RawEndToEnd(RawProduce):
             self.spec.topic,
             fetcher.offsets,
             max_wait_ms=_FETCH_WAIT_MS,
-            partition_max_bytes=self.spec.fetch_bytes,
+            partition_max_bytes=FETCH_BYTES,
         )
         with contextlib.suppress(ConnectionError):  # the next read reports it too
             fetcher.socket.send(frame)
@@ -163,8 +164,8 @@ class _RawEndToEnd(RawProduce):
 
     def _skip_deleted(self, link: _FetchLink, partition: int) -> bool:
         """Continue after the records that retention has deleted; False if there are none."""
-        self._asker.leaders(self.spec.topic, partition + 1)
-        start = self._asker.start_offset(self.spec.topic, partition)
+        self._client.leaders(self.spec.topic, partition + 1)
+        start = self._client.start_offset(self.spec.topic, partition)
         if start <= link.offsets[partition]:
             return False
         link.offsets[partition] = self._starts[partition] = start

@@ -17,7 +17,7 @@ BUCKETS = (
 PERCENTILES = (50.0, 90.0, 99.0, 99.9)
 
 
-class Digits:
+class Histogram:
     """A histogram of integers with three significant digits."""
 
     __slots__ = ("_counts",)
@@ -72,7 +72,7 @@ class Latencies:
     __slots__ = ("_given_up", "buckets", "histogram", "total")
 
     def __init__(self) -> None:
-        self.histogram = Digits()
+        self.histogram = Histogram()
         self.buckets = [0] * (len(BUCKETS) + 1)
         self.total = 0.0
         self._given_up: list[float] = []  # the due time of each
@@ -99,7 +99,7 @@ class Latencies:
 
     def clear(self) -> None:
         """Discard everything, as at the end of a warm-up."""
-        self.histogram = Digits()
+        self.histogram = Histogram()
         self.buckets = [0] * (len(BUCKETS) + 1)
         self.total = 0.0
 
@@ -107,15 +107,15 @@ class Latencies:
         return self.histogram.encode()
 
 
-def merge(encoded: list[str]) -> Digits:
+def merge(encoded: list[str]) -> Histogram:
     """The sum of several encoded histograms."""
-    total = Digits()
+    total = Histogram()
     for text in encoded:
         total.add(text)
     return total
 
 
-def percentiles_ms(histogram: Digits) -> dict[str, float]:
+def percentiles_ms(histogram: Histogram) -> dict[str, float]:
     """``p50``, ``p90``, ``p99``, ``p99.9`` and ``max`` in milliseconds; empty without values."""
     if not histogram.count:
         return {}
@@ -125,7 +125,7 @@ def percentiles_ms(histogram: Digits) -> dict[str, float]:
     return found
 
 
-def curve_ms(histogram: Digits) -> list[tuple[float, float]]:
+def curve_ms(histogram: Histogram) -> list[tuple[float, float]]:
     """Points (percentile, milliseconds) for a plot over 1 / (1 - percentile)."""
     if not histogram.count:
         return []

@@ -142,7 +142,7 @@ class Checker:
 
 
 def verify(
-    asker: BlockingClient, topic: str, ledger: Ledger, tick: Callable[[int], None]
+    client: BlockingClient, topic: str, ledger: Ledger, tick: Callable[[int], None]
 ) -> LedgerVerdict:
     """Look for everything acknowledged in the log. ``tick`` is called with the records checked.
 
@@ -156,15 +156,15 @@ def verify(
         while not checker.done and empty < _EMPTY_FETCHES:
             before = checker.next_offset
             if empty == _EMPTY_FETCHES - 1:
-                readable = asker.end_offset(topic, partition)
+                readable = client.end_offset(topic, partition)
             try:
-                _check_next(asker, topic, partition, checker)
+                _check_next(client, topic, partition, checker)
             except OffsetOutOfRangeError:
-                total.deleted += checker.skip_to(asker.start_offset(topic, partition))
+                total.deleted += checker.skip_to(client.start_offset(topic, partition))
             empty = 0 if checker.next_offset > before else empty + 1
             tick(total.checked)
         if not checker.done:
-            end = asker.log_end_offset(topic, partition)
+            end = client.log_end_offset(topic, partition)
             total.beyond_end += sum(
                 max(0, min(count, base + count - end))
                 for base, count, _ in ledger.entries(partition)
@@ -180,22 +180,22 @@ def verify(
     return total
 
 
-def _fetch(asker: BlockingClient, topic: str, partition: int, offset: int) -> memoryview:
+def _fetch(client: BlockingClient, topic: str, partition: int, offset: int) -> memoryview:
     """Fetch from the partition's leader, even if that changes. Raises OSError, PegelError."""
     deadline = time.monotonic() + _NEW_LEADER_SECONDS
     while True:
         try:
-            return asker.fetch(topic, partition, offset, _FETCH_BYTES)
+            return client.fetch(topic, partition, offset, _FETCH_BYTES)
         except (OSError, PegelError) as error:
             is_final = isinstance(error, PegelError) and not error.retriable
             if is_final or time.monotonic() > deadline:
                 raise
         time.sleep(_RETRY_PAUSE)
-        asker.leaders(topic, partition + 1)
+        client.leaders(topic, partition + 1)
 
 
-def _check_next(asker: BlockingClient, topic: str, partition: int, checker: Checker) -> None:
-    records = _fetch(asker, topic, partition, checker.next_offset)
+def _check_next(client: BlockingClient, topic: str, partition: int, checker: Checker) -> None:
+    records = _fetch(client, topic, partition, checker.next_offset)
     for position, header in iter_batches(records):
         try:
             check_batch(records, position, header)

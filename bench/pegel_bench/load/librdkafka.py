@@ -14,7 +14,7 @@ from pegel_bench.load.budget import Allowance
 from pegel_bench.load.control import Control
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LoadResult, ProduceLoad
 from pegel_bench.load.values import Values
 from pegel_bench.load.verification import check
 
@@ -22,7 +22,7 @@ _CHUNK = 2_000
 _CLOSE_WAIT = 30.0
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
+def run(spec: ProduceLoad, control: Control) -> LoadResult:
     """Send as fast as its queue accepts records; only failures are reported, which is fastest.
 
     Raises:
@@ -70,8 +70,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     started = 0.0
     number = warm = queued = 0
     while now < end and not control.stopped:
-        is_warm = now >= warm_end and queued * spec.record_bytes >= spec.warm_up_bytes
-        if not started and (is_warm or allowance.is_spent):
+        if not started and (now >= warm_end or allowance.is_spent):
             allowance.end_warm_up()
             producer.flush(_CLOSE_WAIT)
             started = time.perf_counter()
@@ -120,20 +119,20 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     return result
 
 
-def _look(spec: LoadSpec, control: Control, written: Counter[int], result: LoadResult) -> None:
+def _look(spec: ProduceLoad, control: Control, written: Counter[int], result: LoadResult) -> None:
     """Wait for the replicas, then read the log back. Raises OSError, PegelError."""
     ledger = Ledger()
     for partition, records in written.items():
         # It does not report offsets, but no other load uses the topic.
         ledger.add(partition, 0, records)
-    asker = BlockingClient(spec.bootstrap)
+    client = BlockingClient(spec.bootstrap)
     try:
         if spec.acks >= 0:
-            seconds, _ = await_replicas(asker, spec.topic, ledger.ends(), spec.drain)
+            seconds, _ = await_replicas(client, spec.topic, ledger.ends(), spec.drain)
             if spec.acks:
                 result.replication_seconds = seconds
             else:
                 result.seconds += seconds
-        check(asker, spec, control, ledger, result)
+        check(client, spec, control, ledger, result)
     finally:
-        asker.close()
+        client.close()

@@ -36,7 +36,7 @@ from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.link import Link
 from pegel_bench.load.selector import exact_selector
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import GroupsLoad, LoadResult
 from pegel_bench.load.wire import CLIENT_ID, is_retriable
 from pegel_bench.processes import total_cpu_seconds
 
@@ -62,8 +62,8 @@ _JOIN_AGAIN = {
 Conversation = Generator[Message, Any, None]
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
-    """Run ``spec.connections`` groups that together send ``spec.rate`` requests a second.
+def run(spec: GroupsLoad, control: Control) -> LoadResult:
+    """Run ``spec.groups`` groups that together send ``spec.rate`` requests a second.
 
     Raises:
         OSError, PegelError.
@@ -137,11 +137,11 @@ def _refused(answer: Any) -> bool:
 
 
 class _Grouping:
-    def __init__(self, spec: LoadSpec, control: Control) -> None:
+    def __init__(self, spec: GroupsLoad, control: Control) -> None:
         self._spec, self._control = spec, control
         self._result, self._latencies, self._behind = LoadResult(), Latencies(), Latencies()
         self._selector = exact_selector()
-        self._asker = BlockingClient(spec.bootstrap)
+        self._client = BlockingClient(spec.bootstrap)
         self._members: list[_Member] = []
         self._joining: dict[str, Conversation] = {}
         self._last_answer = 0.0
@@ -149,8 +149,8 @@ class _Grouping:
     def run(self) -> LoadResult:
         spec, result, control = self._spec, self._result, self._control
         run = uuid.uuid4().hex[:12]
-        groups = [f"{spec.topic}-{run}-{n}" for n in range(spec.connections)]
-        coordinators = self._asker.coordinators(groups, _JOINED_WITHIN)
+        groups = [f"{spec.topic}-{run}-{n}" for n in range(spec.groups)]
+        coordinators = self._client.coordinators(groups, _JOINED_WITHIN)
         control.wait_for_go()
         began = time.perf_counter()
         for group, address in coordinators.items():
@@ -178,7 +178,7 @@ class _Grouping:
             self._check()
         for member in self._members:
             member.link.socket.close()
-        self._asker.close()
+        self._client.close()
         return result
 
     def _open_loop(self) -> None:
@@ -281,9 +281,9 @@ class _Grouping:
         wanted = [OffsetFetchRequestTopic(name=self._spec.topic, partition_indexes=[0])]
         # Coordinators may have moved.
         groups = [member.group for member in self._members]
-        coordinators = self._asker.coordinators(groups, _JOINED_WITHIN)
+        coordinators = self._client.coordinators(groups, _JOINED_WITHIN)
         for member in self._members:
-            answer = self._asker.ask(
+            answer = self._client.ask(
                 coordinators[member.group],
                 OffsetFetchRequest(group_id=member.group, topics=wanted),
                 _VERSIONS[OffsetFetchRequest],

@@ -20,20 +20,20 @@ from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
-from pegel_bench.load.spec import LoadResult, LoadSpec, reason_of
+from pegel_bench.load.spec import LoadResult, ProduceLoad, reason_of
 from pegel_bench.load.values import Values
 from pegel_bench.load.verification import check
 from pegel_bench.processes import total_cpu_seconds
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
+def run(spec: ProduceLoad, control: Control) -> LoadResult:
     """Raises OSError, PegelError."""
     control.wait_for_go()
     return _OwnProduce(spec, control).run()
 
 
 class _OwnProduce:
-    def __init__(self, spec: LoadSpec, control: Control) -> None:
+    def __init__(self, spec: ProduceLoad, control: Control) -> None:
         self._spec, self._control = spec, control
         self._result = LoadResult()
         self._latencies, self._behind = Latencies(), Latencies()
@@ -47,7 +47,6 @@ class _OwnProduce:
         self._measuring = False
         self._broker_cpu = 0.0
         self._started = self._last_answer = 0.0
-        self._written = 0  # records, including the warm-up
         self._unacknowledged: Counter[int] = Counter()  # with acks=0: partition → records
 
     def run(self) -> LoadResult:
@@ -65,9 +64,9 @@ class _OwnProduce:
         result.histogram = self._latencies.encode()
         result.errors, result.interrupted = self._errors, self._control.stopped
         result.behind_ms = self._behind.histogram.at(99) / 1000
-        asker = BlockingClient(spec.bootstrap)
-        check(asker, spec, self._control, self._ledger, result)
-        asker.close()
+        client = BlockingClient(spec.bootstrap)
+        check(client, spec, self._control, self._ledger, result)
+        client.close()
         return result
 
     def _loop_factory(self) -> asyncio.AbstractEventLoop:
@@ -124,8 +123,7 @@ class _OwnProduce:
     def _over(self) -> bool:
         now = time.perf_counter()
         spec = self._spec
-        warm = now >= self._warm_end and self._written * spec.record_bytes >= spec.warm_up_bytes
-        if (warm or self._allowance.is_spent) and not self._measuring:
+        if (now >= self._warm_end or self._allowance.is_spent) and not self._measuring:
             self._begin(now)
             self._end = now + spec.seconds
         self._tick(now)
@@ -172,7 +170,6 @@ class _OwnProduce:
         spec, result = self._spec, self._result
         values = next(self._calls)
         count = len(values)
-        self._written += count
         if measured:
             result.requests += 1
             result.sent += count
@@ -232,11 +229,11 @@ class _OwnProduce:
         spec, result = self._spec, self._result
         for partition, records in self._unacknowledged.items():  # no other load uses the topic
             self._ledger.add(partition, 0, records)
-        asker = BlockingClient(spec.bootstrap)
+        client = BlockingClient(spec.bootstrap)
         try:
-            seconds, missing = await_replicas(asker, spec.topic, self._ledger.ends(), spec.drain)
+            seconds, missing = await_replicas(client, spec.topic, self._ledger.ends(), spec.drain)
         finally:
-            asker.close()
+            client.close()
         if missing:
             result.notes.append(f"{missing} records not replicated after {seconds:.0f} s")
         if spec.acks:

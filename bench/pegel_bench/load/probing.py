@@ -24,7 +24,7 @@ from pegel.runtime.readiness import readable
 from pegel_bench.load.access import access, of_librdkafka
 from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.control import Control
-from pegel_bench.load.spec import LoadResult, LoadSpec, reason_of
+from pegel_bench.load.spec import LoadResult, ProbeLoad, reason_of
 from pegel_bench.load.wire import (
     CLIENT_ID,
     PRODUCE_VERSION,
@@ -42,10 +42,10 @@ _READ_WAIT = 30.0
 _REPLICATION_WAIT = 1.0
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
+def run(spec: ProbeLoad, control: Control) -> LoadResult:
     """Send records at ``spec.rate`` for ``spec.seconds``. Raises OSError, PegelError."""
-    asker = BlockingClient(spec.bootstrap)
-    addresses = asker.addresses()
+    client = BlockingClient(spec.bootstrap)
+    addresses = client.addresses()
     control.wait_for_go()
     if spec.driver == "pegel":
         probe: _Probe = _OwnProbe(spec, control)
@@ -58,8 +58,8 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
     if not control.stopped:
         if spec.client_acks != "all":
             time.sleep(_REPLICATION_WAIT + 4 * spec.delay_ms / 1000)
-        probe.compare(asker)
-    asker.close()
+        probe.compare(client)
+    client.close()
     return probe.result
 
 
@@ -69,7 +69,7 @@ class _Probe:
     # Without idempotence, a retry may cause a duplicate, which is then expected.
     may_double = False
 
-    def __init__(self, spec: LoadSpec, control: Control) -> None:
+    def __init__(self, spec: ProbeLoad, control: Control) -> None:
         self.spec, self.control = spec, control
         self.result = LoadResult()
         self.acknowledged: set[int] = set()
@@ -101,17 +101,17 @@ class _Probe:
             )
         return self.control.stopped
 
-    def compare(self, asker: BlockingClient) -> None:
+    def compare(self, client: BlockingClient) -> None:
         """Read the whole log to find acknowledged values that are missing or duplicated."""
         deadline = time.monotonic() + _READ_WAIT
         seen: Counter[int] = Counter()
         offset = end = 0
         while True:
             try:
-                end = max(end, asker.end_offset(self.spec.topic, 0))
+                end = max(end, client.end_offset(self.spec.topic, 0))
                 if offset >= end:
                     break
-                records = asker.fetch(self.spec.topic, 0, offset, _FETCH_BYTES)
+                records = client.fetch(self.spec.topic, 0, offset, _FETCH_BYTES)
             except (OSError, PegelError):
                 if time.monotonic() > deadline:
                     raise
@@ -141,7 +141,7 @@ class _EveryNodeProbe(_Probe):
 
     may_double = True
 
-    def __init__(self, spec: LoadSpec, control: Control, addresses: list[Address]) -> None:
+    def __init__(self, spec: ProbeLoad, control: Control, addresses: list[Address]) -> None:
         super().__init__(spec, control)
         self._addresses = addresses
         self._links: dict[Address, socket.socket] = {}

@@ -30,7 +30,7 @@ from pegel_bench.load.link import Link
 from pegel_bench.load.rejected_requests import Attempt, RejectedRequests
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.selector import exact_selector
-from pegel_bench.load.spec import LoadResult, LoadSpec, by_error
+from pegel_bench.load.spec import LoadResult, ProduceLoad, by_error
 from pegel_bench.load.values import Values
 from pegel_bench.load.verification import check
 from pegel_bench.load.wire import (
@@ -54,14 +54,15 @@ _CLOSED = "connection closed"
 class RawProduce:
     """One worker's load; ``run`` returns what it measured."""
 
-    def __init__(self, spec: LoadSpec, control: Control) -> None:
-        self.spec, self.control = spec, control
+    def __init__(self, spec: ProduceLoad, control: Control, more_sockets: int = 0) -> None:
+        """``more_sockets``: how many a subclass is going to add to the selector."""
+        self.spec, self.control, self._more_sockets = spec, control, more_sockets
         self.result = LoadResult()
         self.latencies = Latencies()
         self.behind = Latencies()
         self.ledger = Ledger()
         self._allowance = Allowance(spec)
-        self._asker = BlockingClient(spec.bootstrap)
+        self._client = BlockingClient(spec.bootstrap)
         # Only an open loop needs exact timing; otherwise the default selector is enough.
         self._selector = exact_selector() if spec.rate > 0 else selectors.DefaultSelector()
         self._prepared: dict[int, list[Prepared]] = {}
@@ -73,7 +74,6 @@ class RawProduce:
         self._answer_at = answer_offset(spec.topic)
         self._correlation_id = 0
         self._measuring = False
-        self._sent_bytes = 0
         self._sent_to: Counter[int] = Counter()
         self._started = self._last_answer = 0.0
         self._broker_cpu = 0.0
@@ -106,9 +106,8 @@ class RawProduce:
         source = Values(spec)
         for partition in spec.own_partitions:
             self._prepared[partition] = prepare(spec, partition, source)
-        self._assign(self._asker.leaders(spec.topic, spec.partitions))
-        highest = max(link.socket.fileno() for link in self._links)
-        highest += spec.partitions if spec.reader_each else 0
+        self._assign(self._client.leaders(spec.topic, spec.partitions))
+        highest = max(link.socket.fileno() for link in self._links) + self._more_sockets
         if spec.rate > 0 and highest < _SELECT_LIMIT:
             self._selector.close()
             self._selector = selectors.SelectSelector()
@@ -158,8 +157,7 @@ class RawProduce:
         while True:
             self._poll(_IDLE_WAIT, refill)
             now = time.perf_counter()
-            is_warm = now >= warm_end and self._sent_bytes >= spec.warm_up_bytes
-            if not self._measuring and (is_warm or self._allowance.is_spent):
+            if not self._measuring and (now >= warm_end or self._allowance.is_spent):
                 # Work that is left over from the warm-up must not be measured.
                 if spec.acks >= 0 or self._allowance.is_spent:
                     self._drain()
@@ -253,7 +251,6 @@ class RawProduce:
 
     def _send(self, link: Link, due: float) -> None:
         request = link.next()
-        self._sent_bytes += request.record_bytes
         if self._measuring:
             self.result.requests += 1
             self.result.sent += request.records
@@ -397,7 +394,7 @@ class RawProduce:
                 self._give_up(link.waiting.popleft(), f"unanswered after {self.spec.drain:g} s")
         for attempt, reason in self._refused.give_up():
             self._give_up(attempt, reason)
-        self._asker.leaders(self.spec.topic, self.spec.partitions)  # they may have moved
+        self._client.leaders(self.spec.topic, self.spec.partitions)  # they may have moved
         if self.spec.acks >= 0:
             self._await_replicas()
 
@@ -410,7 +407,7 @@ class RawProduce:
 
         ends = self.ledger.ends() if self.spec.acks else self._sent_to
         seconds, missing = await_replicas(
-            self._asker, self.spec.topic, ends, self.spec.drain, pause
+            self._client, self.spec.topic, ends, self.spec.drain, pause
         )
         if missing:
             self.result.notes.append(f"{missing} records not replicated after {seconds:.0f} s")
@@ -449,5 +446,5 @@ class RawProduce:
         self._refused.close()
         if self._sent_again:
             result.notes.append(f"rejected at first, and sent again: {by_error(self._sent_again)}")
-        check(self._asker, spec, self.control, self.ledger, result)
-        self._asker.close()
+        check(self._client, spec, self.control, self.ledger, result)
+        self._client.close()

@@ -15,14 +15,13 @@ from collections.abc import Callable
 import uvloop
 
 import pegel
-from pegel.config import GroupProtocol
 from pegel.errors import PegelError
 from pegel.runtime.timeouts import end_tasks
 from pegel.types import TopicPartition
 from pegel_bench.load.access import access
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
-from pegel_bench.load.spec import SETTLED_WITHIN, LoadResult, LoadSpec
+from pegel_bench.load.spec import SETTLED_WITHIN, LoadResult, RebalanceLoad
 from pegel_bench.processes import total_cpu_seconds
 
 # Seconds without any change, until a group with a fair assignment counts as stable.
@@ -31,8 +30,8 @@ _LOOK = 0.05
 _NUMBER = struct.Struct(">q")
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
-    """``spec.connections`` members, then one more; ``spec.doing`` is their protocol.
+def run(spec: RebalanceLoad, control: Control) -> LoadResult:
+    """Start ``spec.members`` members, and then one more.
 
     ``histogram`` has the latencies of records in partitions that stayed where they were, from the
     start of the new member until the group is stable.
@@ -44,7 +43,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
 
 
 class _Rebalancing:
-    def __init__(self, spec: LoadSpec, control: Control) -> None:
+    def __init__(self, spec: RebalanceLoad, control: Control) -> None:
         self._spec, self._control = spec, control
         self._result = LoadResult()
         self._owners: dict[int, int] = {}  # partition → member
@@ -61,9 +60,9 @@ class _Rebalancing:
         async with contextlib.AsyncExitStack() as stack:
             writer = await stack.enter_async_context(self._client())
             cpu, began = time.process_time(), time.perf_counter()
-            for number in range(spec.connections):
+            for number in range(spec.members):
                 await self._join(stack, number)
-            result.joined_seconds = await self._stable(spec.connections) - began
+            result.joined_seconds = await self._stable(spec.members) - began
             writing = asyncio.create_task(self._write(writer))
             self._tasks.append(writing)
             await self._pause(spec.warm_up)
@@ -71,8 +70,8 @@ class _Rebalancing:
             calm_from = time.perf_counter()
             await self._pause(spec.seconds)
             before, joins_at = dict(self._owners), time.perf_counter()
-            await self._join(stack, spec.connections)
-            stable_at = await self._stable(spec.connections + 1)
+            await self._join(stack, spec.members)
+            stable_at = await self._stable(spec.members + 1)
             result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - broker_cpu
             result.cpu_seconds = time.process_time() - cpu
             self._tasks.remove(writing)
@@ -89,12 +88,11 @@ class _Rebalancing:
     # -- members
 
     async def _join(self, stack: contextlib.AsyncExitStack, number: int) -> None:
-        protocol: GroupProtocol = "consumer" if self._spec.doing == "consumer" else "classic"
         client = await stack.enter_async_context(self._client())
         consumer = client.consumer(
             self._spec.topic,
-            group=self._spec.group,
-            group_protocol=protocol,
+            group=self._spec.topic,
+            group_protocol=self._spec.protocol,
             offset_reset="earliest",
             on_assigned=self._on_change(number, number),
             on_revoked=self._on_change(number, None),
@@ -202,7 +200,7 @@ class _Rebalancing:
         result.verified = not result.interrupted and not result.unread
         result.figures = {
             "moved": len(moved),
-            "needed": spec.partitions // (spec.connections + 1),
+            "needed": spec.partitions // (spec.members + 1),
             "stable_s": stable_at - joins_at,
             "pause_ms": stayed.histogram.largest / 1000,
             "moved_pause_ms": others * 1000,

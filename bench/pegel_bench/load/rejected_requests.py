@@ -12,7 +12,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 
 from pegel.errors import PegelError
 from pegel_bench.load.blocking_client import Address, BlockingClient
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import Load
 from pegel_bench.load.wire import Prepared
 
 # (due time, request, whether it is measured)
@@ -33,13 +33,13 @@ class RejectedRequests:
     would keep a busy broker from recovering.
     """
 
-    def __init__(self, spec: LoadSpec) -> None:
+    def __init__(self, spec: Load) -> None:
         self._spec = spec
         self._held: dict[int, deque[Attempt]] = {}
         self._reasons: dict[int, str] = {}
         # In a separate thread, so that a hanging broker does not block the load.
         self._thread = ThreadPoolExecutor(1)
-        self._asker = BlockingClient(spec.bootstrap, timeout=_ASK_TIMEOUT)
+        self._client = BlockingClient(spec.bootstrap, timeout=_ASK_TIMEOUT)
         self._question: Future[list[Address]] | None = None
         self._asked_at = float("-inf")
         self._pause = _FIRST_PAUSE
@@ -85,7 +85,7 @@ class RejectedRequests:
                 self._pause = _FIRST_PAUSE if fresh else min(2 * self._pause, _LONGEST_PAUSE)
                 self._asked_at = now
                 self._question = self._thread.submit(
-                    self._asker.leaders, self._spec.topic, self._spec.partitions, _ASK_TIMEOUT
+                    self._client.leaders, self._spec.topic, self._spec.partitions, _ASK_TIMEOUT
                 )
             return None
         if not question.done():
@@ -105,4 +105,4 @@ class RejectedRequests:
 
     def close(self) -> None:
         self._thread.shutdown(cancel_futures=True)
-        self._asker.close()
+        self._client.close()

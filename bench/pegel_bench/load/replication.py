@@ -15,7 +15,7 @@ _PAUSE_SHARE = 0.02
 
 
 def await_replicas(
-    asker: BlockingClient,
+    client: BlockingClient,
     topic: str,
     ends: Mapping[int, int],
     longest_wait: float,
@@ -32,7 +32,7 @@ def await_replicas(
     started = time.perf_counter()
     missing = 0
     for partition, end in sorted(ends.items()):
-        while (reached := _high_watermark(asker, topic, partition)) < end:
+        while (reached := _high_watermark(client, topic, partition)) < end:
             waited = time.perf_counter() - started
             if waited > longest_wait:
                 missing += end - reached
@@ -41,10 +41,10 @@ def await_replicas(
     return time.perf_counter() - started, missing
 
 
-def _high_watermark(asker: BlockingClient, topic: str, partition: int) -> int:
+def _high_watermark(client: BlockingClient, topic: str, partition: int) -> int:
     """0 if the leader has just changed: ask again. Raises PegelError."""
     try:
-        return asker.end_offset(topic, partition)
+        return client.end_offset(topic, partition)
     except (OSError, PegelError):
-        asker.leaders(topic, partition + 1)
+        client.leaders(topic, partition + 1)
         return 0

@@ -24,7 +24,7 @@ from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.link import Link
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LoadResult, QueueLoad
 from pegel_bench.load.wire import CLIENT_ID, is_retriable
 from pegel_bench.processes import total_cpu_seconds
 
@@ -43,8 +43,8 @@ _MAX_BYTES = 16 * 1024
 _SATURATED = 0.9
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
-    """``spec.connections`` workers do jobs of partition 0, until the time is up or none is left.
+def run(spec: QueueLoad, control: Control) -> LoadResult:
+    """``spec.members`` workers do jobs of partition 0, until the time is up or none is left.
 
     Raises:
         OSError, PegelError: the group does not get on, or there were too few jobs.
@@ -113,15 +113,15 @@ class _Worker:
 
 
 class _Sharing:
-    def __init__(self, spec: LoadSpec, control: Control) -> None:
+    def __init__(self, spec: QueueLoad, control: Control) -> None:
         self._spec, self._control = spec, control
         self._result, self._latencies = LoadResult(), Latencies()
         self._selector = selectors.DefaultSelector()
-        self._asker = BlockingClient(spec.bootstrap)
+        self._client = BlockingClient(spec.bootstrap)
         self._workers: list[_Worker] = []
         # When heartbeats are due, with the worker's place in the list.
         self._heartbeats_due: list[tuple[float, int]] = []
-        self._jobs = self._asker.end_offset(spec.topic, 0)
+        self._jobs = self._client.end_offset(spec.topic, 0)
         self._done = bytearray(self._jobs)
         self._left = self._jobs
         self._began = self._last = self._broker_cpu = self._cpu = 0.0
@@ -159,9 +159,9 @@ class _Sharing:
 
     def _connect(self) -> None:
         spec = self._spec
-        coordinator = self._asker.coordinators([spec.group], _JOINED_WITHIN)[spec.group]
-        leader = self._asker.leaders(spec.topic, 1)[0]
-        for number in range(spec.connections):
+        coordinator = self._client.coordinators([spec.group], _JOINED_WITHIN)[spec.group]
+        leader = self._client.leaders(spec.topic, 1)[0]
+        for number in range(spec.members):
             worker = _Worker(number, spec.group, coordinator, leader)
             self._workers.append(worker)
             self._selector.register(worker.coordinator.socket, selectors.EVENT_READ, (worker, True))
@@ -244,7 +244,7 @@ class _Sharing:
         for worker in self._workers:
             worker.coordinator.socket.close()
             worker.link.socket.close()
-        self._asker.close()
+        self._client.close()
 
 
 def _check(error: int, message: str | None) -> None:

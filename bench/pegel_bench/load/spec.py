@@ -1,10 +1,11 @@
-"""The instructions for a worker process, and its results: both are sent as JSON."""
+"""A description of each kind of load for a worker process, and its results; both travel as JSON."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field
-from typing import Any, Literal
+from dataclasses import asdict, dataclass, field, fields, replace
+from typing import Any, Literal, Self
 
 from pegel.errors import BrokerError
 
@@ -14,97 +15,54 @@ TOPIC_PREFIX = "pegel-bench-"
 HIGHEST_LATENCY_US = 120_000_000
 # Seconds that a consumer group gets to become stable.
 SETTLED_WITHIN = 180.0
+# The most bytes of one partition in a fetch, as in Kafka's consumer.
+FETCH_BYTES = 1024 * 1024
+
+_KINDS: dict[str, type[Load]] = {}
 
 
-@dataclass(slots=True, kw_only=True)
-class LoadSpec:
-    """One load: sizes in bytes, times in seconds.
+@dataclass(kw_only=True)
+class Load:
+    """What all kinds of load have. Sizes are in bytes, and times in seconds.
 
     Attributes:
-        kind: "produce", "consume", "end-to-end", "transactions", "groups", "rebalance",
-            "queue", "client" or "probe".
-        driver: "raw" (pre-encoded batches over plain sockets), "pegel", "librdkafka"; for "client"
-            also "pegel-sync" and "aiokafka".
-        batch_bytes: librdkafka's batch.size; the others send ``batch_records`` at once.
-        rate: requests per second at fixed times (open loop); with 0, send as soon as ``in_flight``
-            allows.
-        in_flight: unanswered requests per connection, in a closed loop.
-        connections: connections to each leader; for "transactions", "groups", "rebalance" and
-            "queue": producers, members and workers, each with its own.
-        group: the one of a "rebalance" or "queue", or of a "client" that reads in one.
-        reader_each: for "end-to-end" with "raw": one consumer per partition instead of per leader.
-        fetch_bytes: maximum bytes of one partition in a fetch.
-        committed: whether "raw" reads with read_committed.
+        driver: "raw" (pre-encoded requests over plain sockets), "pegel" or "librdkafka".
+        rate: requests per second at fixed times (an open loop); 0: as fast as possible.
+        drain: the longest wait for unanswered requests at the end.
+        worker, workers: the number of this process, and how many processes share the load.
         pids: broker processes whose CPU time is measured.
-        client_settings: for librdkafka, by its own names; they override those of the load.
-        drain: longest wait for unanswered requests at the end.
-        doing, records: for "client": what to do, and with how many records; for "rebalance": the
-            protocol.
-        lines: for "client": records are lines of the standard library, with their files as keys.
-        json_values: for "produce": values are JSON events of varying length, like real traffic.
-        payload_file: for "produce", and "end-to-end" with "pegel": its lines are the values.
-        longest_value_bytes: the longest of these lines, whose mean is ``record_bytes``.
-        delay_ms: for "probe": the delay between the brokers, each way.
-        max_bytes: end the measurement early after this many record bytes; 0 means never.
-        allowed_records: the most that each worker of a closed loop may send; 0 means no limit.
-
-    These are for "end-to-end" with "pegel", which has ``connections`` producers, and ends after
-    ``records`` instead of ``seconds`` unless that is 0:
-        groups, members: consumer groups, and the members of each; 0: a consumer without a group.
-        keys: the number of different keys; 0: records have none.
-        allowed_bytes: the most that the log may have to store; 0 means no limit.
-        is_compacted: whether the topic may drop records whose key is written again.
     """
 
-    kind: str = "produce"
     driver: str = "raw"
-    bootstrap: str
-    topic: str
+    bootstrap: str = ""
+    topic: str = ""
     partitions: int = 1
-    acks: int = -1
     record_bytes: int = 100
-    batch_records: int = 1
-    batch_bytes: int = 1_000_000
-    compression: str = "none"
     rate: float = 0.0
-    in_flight: int = 5
-    connections: int = 1
-    group: str = ""
-    reader_each: bool = False
     seconds: float = 3.0
     warm_up: float = 1.0
-    warm_up_bytes: int = 0
-    max_bytes: int = 0
     drain: float = 30.0
     seed: int = 0
     verify: bool = True
     worker: int = 0
     workers: int = 1
-    fetch_bytes: int = 1024 * 1024
-    committed: bool = False
     pids: list[int] = field(default_factory=list)
-    client_settings: dict[str, str] = field(default_factory=dict)
-    doing: str = ""
-    records: int = 0
-    lines: bool = False
-    json_values: bool = False
-    allowed_records: int = 0
-    groups: int = 0
-    members: int = 1
-    keys: int = 0
-    linger_ms: float = 0.0
-    payload_file: str = ""
-    longest_value_bytes: int = 0
-    delay_ms: float = 0.0
-    allowed_bytes: int = 0
-    is_compacted: bool = False
 
-    @property
-    def client_acks(self) -> Literal[0, 1, "all"]:
-        """``acks`` as Pegel's client takes it."""
-        if self.acks < 0:
-            return "all"
-        return 1 if self.acks else 0
+    def __init_subclass__(cls) -> None:
+        _KINDS[cls.__name__] = cls
+
+    @classmethod
+    def like(cls, other: Load) -> Self:
+        """Return a load of this kind, with the fields that both kinds inherit from one class.
+
+        The driver is not copied, because each kind has its own drivers.
+        """
+        shared = next(base for base in cls.__mro__ if isinstance(other, base))
+        return cls(**{f.name: getattr(other, f.name) for f in fields(shared) if f.name != "driver"})
+
+    def for_worker(self, worker: int, workers: int) -> Self:
+        """Return the share of one among several processes."""
+        return replace(self, worker=worker, workers=workers, rate=self.rate / workers)
 
     @property
     def own_partitions(self) -> list[int]:
@@ -113,15 +71,179 @@ class LoadSpec:
 
     @property
     def group_names(self) -> list[str]:
-        """The names for ``group`` or ``groups``."""
-        return [self.group] if self.group else [f"{self.topic}-{n}" for n in range(self.groups)]
+        """The load's groups, as far as their names are known in advance."""
+        return []
 
     def scheduled_seconds(self, requests: int) -> float:
         """The time for these requests at ``rate``, with the pause after the last one."""
         return requests / self.rate if self.rate else 0.0
 
     def to_json(self) -> dict[str, Any]:
-        return asdict(self)
+        return {"class": type(self).__name__, "fields": asdict(self)}
+
+    @staticmethod
+    def from_json(encoded: Mapping[str, Any]) -> Load:
+        return _KINDS[encoded["class"]](**encoded["fields"])
+
+
+@dataclass(kw_only=True)
+class WriteLoad(Load):
+    """What the loads that write have. They must stay within a budget of bytes.
+
+    Attributes:
+        max_bytes: end the measurement early after this many record bytes; 0 means never.
+        allowed_records: the most that each worker of a closed loop may send; 0 means no limit.
+    """
+
+    acks: int = -1
+    batch_records: int = 1
+    compression: str = "none"
+    max_bytes: int = 0
+    allowed_records: int = 0
+
+    def for_worker(self, worker: int, workers: int) -> Self:
+        share = super().for_worker(worker, workers)
+        return replace(share, max_bytes=math.ceil(self.max_bytes / workers))
+
+    @property
+    def client_acks(self) -> Literal[0, 1, "all"]:
+        """``acks`` as Pegel's client takes it."""
+        if self.acks < 0:
+            return "all"
+        return 1 if self.acks else 0
+
+
+@dataclass(kw_only=True)
+class ProduceLoad(WriteLoad):
+    """Produce requests, timed until their acknowledgement.
+
+    Attributes:
+        batch_bytes: librdkafka's batch.size; the other drivers send ``batch_records`` at once.
+        in_flight: unanswered requests per connection, in a closed loop.
+        connections: connections to each leader.
+        client_settings: for librdkafka, by its own names; they override those of the load.
+        json_values: values are JSON events of varying length, like real traffic.
+        payload_file: its lines are the values.
+        longest_value_bytes: the longest of these lines, whose mean is ``record_bytes``.
+    """
+
+    batch_bytes: int = 1_000_000
+    in_flight: int = 5
+    connections: int = 1
+    client_settings: dict[str, str] = field(default_factory=dict)
+    json_values: bool = False
+    payload_file: str = ""
+    longest_value_bytes: int = 0
+
+
+@dataclass(kw_only=True)
+class EndToEndLoad(ProduceLoad):
+    """Records that are also timed until a consumer has them.
+
+    The driver "raw" uses only the first of these fields, and "pegel" uses the others.
+
+    Attributes:
+        reader_each: one consumer per partition instead of per leader.
+        records: end after this many records instead of ``seconds``, unless this is 0.
+        keys: the number of different keys; 0: records have none.
+        groups, members: consumer groups, and the members of each; 0: a consumer without a group.
+        allowed_bytes: the most that the log may have to store; 0 means no limit.
+        is_compacted: whether the topic may drop records whose key is written again.
+    """
+
+    reader_each: bool = False
+    producers: int = 1
+    records: int = 0
+    keys: int = 0
+    linger_ms: float = 0.0
+    groups: int = 0
+    members: int = 1
+    allowed_bytes: int = 0
+    is_compacted: bool = False
+
+    @property
+    def group_names(self) -> list[str]:
+        return [f"{self.topic}-{n}" for n in range(self.groups)]
+
+
+@dataclass(kw_only=True)
+class TransactionLoad(WriteLoad):
+    """Producers that each commit one transaction of ``batch_records`` after another."""
+
+    driver: str = "pegel"
+    producers: int = 1
+
+
+@dataclass(kw_only=True)
+class ProbeLoad(WriteLoad):
+    """Single records that show when writes stop. ``delay_ms`` is between the brokers, each way."""
+
+    delay_ms: float = 0.0
+
+
+@dataclass(kw_only=True)
+class GroupsLoad(WriteLoad):
+    """Groups of one member each, which send commits and heartbeats in turn."""
+
+    groups: int = 1
+
+
+@dataclass(kw_only=True)
+class RebalanceLoad(WriteLoad):
+    """One more member joins a group that is reading. The group has the name of the topic."""
+
+    driver: str = "pegel"
+    members: int = 1
+    protocol: Literal["classic", "consumer"] = "classic"
+
+    @property
+    def group_names(self) -> list[str]:
+        return [self.topic]
+
+
+@dataclass(kw_only=True)
+class LibraryLoad(WriteLoad):
+    """A client library writes or reads records. ``driver`` may also be "pegel-sync" or "aiokafka".
+
+    Attributes:
+        method: the method of Pegel's client, such as "send_many"; the others use their equivalent.
+        group: read as the only member of this group, with automatic commits.
+        lines: records are lines of the standard library, with their files as keys.
+        client_settings: for librdkafka's consumer, by its own names.
+    """
+
+    driver: str = "pegel"
+    method: str = "send_many"
+    records: int = 0
+    group: str | None = None
+    lines: bool = False
+    client_settings: dict[str, str] = field(default_factory=dict)
+
+
+@dataclass(kw_only=True)
+class ConsumeLoad(Load):
+    """Reading the records that a topic already has, again and again.
+
+    Attributes:
+        committed: whether the driver "raw" reads with read_committed.
+        client_settings: for librdkafka, by its own names; they override those of the load.
+    """
+
+    fetch_bytes: int = FETCH_BYTES
+    committed: bool = False
+    client_settings: dict[str, str] = field(default_factory=dict)
+
+
+@dataclass(kw_only=True)
+class QueueLoad(Load):
+    """The members of a share group take the jobs that partition 0 already has."""
+
+    group: str = ""
+    members: int = 1
+
+    @property
+    def group_names(self) -> list[str]:
+        return [self.group]
 
 
 @dataclass(slots=True, kw_only=True)
@@ -137,10 +259,10 @@ class LoadResult:
             was never acknowledged; 0 if everything was.
         behind_ms: how late the generator itself sent, at the 99th percentile.
         busy_share: of one core, by the generator of an open loop.
-        broker_cpu_seconds: of ``LoadSpec.pids``, from the first measured send until the replicas
+        broker_cpu_seconds: of ``Load.pids``, from the first measured send until the replicas
             had everything.
         replication_seconds: with acks=1, from the last response until the replicas had everything.
-        joined_seconds: for "groups": until each member had joined its group.
+        joined_seconds: for groups: until each member had joined its group.
         sent_rate: requests per second that were actually sent, in an open loop.
         watched_until: for a probe: monotonic time of its last request.
         figures: those that only this kind of load has.

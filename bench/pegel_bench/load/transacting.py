@@ -19,13 +19,13 @@ from pegel_bench.load.budget import Allowance
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
-from pegel_bench.load.spec import TOPIC_PREFIX, LoadResult, LoadSpec, reason_of
+from pegel_bench.load.spec import TOPIC_PREFIX, LoadResult, TransactionLoad, reason_of
 from pegel_bench.load.values import values_of
 from pegel_bench.load.verification import check
 from pegel_bench.processes import total_cpu_seconds
 
 
-def run(spec: LoadSpec, control: Control) -> LoadResult:
+def run(spec: TransactionLoad, control: Control) -> LoadResult:
     """A request is a whole transaction, and its latency lasts until it is committed.
 
     Raises:
@@ -35,7 +35,7 @@ def run(spec: LoadSpec, control: Control) -> LoadResult:
 
 
 class _Transacting:
-    def __init__(self, spec: LoadSpec, control: Control) -> None:
+    def __init__(self, spec: TransactionLoad, control: Control) -> None:
         self._spec, self._control = spec, control
         self._result, self._latencies, self._ledger = LoadResult(), Latencies(), Ledger()
         self._values = values_of(random.Random(spec.seed), spec.batch_records, spec.record_bytes)
@@ -56,15 +56,15 @@ class _Transacting:
         result.histogram = self._latencies.encode()
         result.interrupted = self._control.stopped
         result.notes += self._allowance.notes
-        asker = BlockingClient(spec.bootstrap)
-        check(asker, spec, self._control, self._ledger, result)
-        asker.close()
+        client = BlockingClient(spec.bootstrap)
+        check(client, spec, self._control, self._ledger, result)
+        client.close()
         return result
 
     async def _work(self) -> None:
         spec = self._spec
         name = uuid.uuid4().hex[:12]
-        clients = [pegel.AsyncClient(spec.bootstrap, **access()) for _ in range(spec.connections)]
+        clients = [pegel.AsyncClient(spec.bootstrap, **access()) for _ in range(spec.producers)]
         producers = [
             client.producer(
                 transactional_id=f"{TOPIC_PREFIX}{name}-{i}",

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from itertools import accumulate, cycle
 
 from pegel_bench.load.payloads import payloads_in
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 
 # With a smaller mean, the fields of a JSON event would make the records longer than requested.
 JSON_BYTES_MIN = 100
@@ -40,7 +40,7 @@ class Values:
         OSError, PegelError: the file cannot be read.
     """
 
-    def __init__(self, spec: LoadSpec) -> None:
+    def __init__(self, spec: ProduceLoad) -> None:
         self._record_bytes = spec.record_bytes
         self._generate = json_values if spec.json_values else values_of
         self._lines = payloads_in(spec.payload_file) if spec.payload_file else []

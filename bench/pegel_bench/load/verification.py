@@ -5,11 +5,11 @@ from __future__ import annotations
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.ledger import Ledger, verify
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LoadResult, WriteLoad
 
 
 def check(
-    asker: BlockingClient, spec: LoadSpec, control: Control, ledger: Ledger, result: LoadResult
+    client: BlockingClient, spec: WriteLoad, control: Control, ledger: Ledger, result: LoadResult
 ) -> None:
     """Look for every acknowledged record in the log, and add what is missing to ``result``.
 
@@ -23,7 +23,7 @@ def check(
     def tick(checked: int) -> None:
         control.progress("verify", checked=checked, total=total)
 
-    verdict = verify(asker, spec.topic, ledger, tick)
+    verdict = verify(client, spec.topic, ledger, tick)
     if not spec.acks:  # nobody has promised that the log has these records yet
         result.unarrived = min(verdict.beyond_end, verdict.lost)
     result.lost += verdict.lost - result.unarrived

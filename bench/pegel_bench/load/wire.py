@@ -25,7 +25,7 @@ from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_hea
 from pegel.protocol.record_batch.compression import decompress
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_bench.load.access import entered
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.load.values import Values
 
 PRODUCE_VERSION = 9
@@ -61,7 +61,7 @@ class Prepared:
         return [bytes(self.head), self.body]
 
 
-def prepare(spec: LoadSpec, partition: int, source: Values) -> list[Prepared]:
+def prepare(spec: ProduceLoad, partition: int, source: Values) -> list[Prepared]:
     """Encode ``VARIANTS`` requests of this load for one partition."""
     made = []
     for variant in range(VARIANTS):

@@ -9,42 +9,55 @@ import sys
 from pegel.errors import PegelError
 from pegel.runtime.file_limit import raise_limit
 from pegel_bench.load.control import Control
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import (
+    ConsumeLoad,
+    EndToEndLoad,
+    GroupsLoad,
+    LibraryLoad,
+    Load,
+    LoadResult,
+    ProbeLoad,
+    ProduceLoad,
+    QueueLoad,
+    RebalanceLoad,
+    TransactionLoad,
+)
 
 
-def _load(spec: LoadSpec, control: Control) -> LoadResult:
-    if spec.kind == "consume":
+def _load(spec: Load, control: Control) -> LoadResult:
+    if isinstance(spec, ConsumeLoad):
         from pegel_bench.load import consuming
 
         return consuming.run(spec, control)
-    if spec.kind == "end-to-end":
+    if isinstance(spec, EndToEndLoad):
         from pegel_bench.load import end_to_end
 
         return end_to_end.run(spec, control)
-    if spec.kind == "probe":
+    if isinstance(spec, ProbeLoad):
         from pegel_bench.load import probing
 
         return probing.run(spec, control)
-    if spec.kind == "transactions":
+    if isinstance(spec, TransactionLoad):
         from pegel_bench.load import transacting
 
         return transacting.run(spec, control)
-    if spec.kind == "groups":
+    if isinstance(spec, GroupsLoad):
         from pegel_bench.load import many_groups
 
         return many_groups.run(spec, control)
-    if spec.kind == "rebalance":
+    if isinstance(spec, RebalanceLoad):
         from pegel_bench.load import rebalancing
 
         return rebalancing.run(spec, control)
-    if spec.kind == "queue":
+    if isinstance(spec, QueueLoad):
         from pegel_bench.load import share_group
 
         return share_group.run(spec, control)
-    if spec.kind == "client":
+    if isinstance(spec, LibraryLoad):
         from pegel_bench.load import clients
 
         return clients.run(spec, control)
+    assert isinstance(spec, ProduceLoad), spec
     if spec.driver == "pegel":
         from pegel_bench.load import own_produce
 
@@ -65,7 +78,7 @@ def main() -> None:
         signal.signal(number, signal.SIG_IGN)
     raise_limit()
     control = Control()
-    spec = LoadSpec(**control.read_spec())
+    spec = Load.from_json(control.read_spec())
     # A garbage collection takes milliseconds, which would count as the broker's.
     gc.freeze()
     gc.disable()

@@ -16,7 +16,7 @@ from pegel.metrics import Histogram, Metric, Reading
 from pegel.metrics.exposition import families
 from pegel.runtime.threaded_http import ThreadedHttpServer
 from pegel_bench.load.latencies import BUCKETS
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ConsumeLoad, Load, WriteLoad
 from pegel_bench.report import declared as d
 from pegel_bench.report.result_metrics import result_readings
 from pegel_bench.result import Row
@@ -89,13 +89,14 @@ class Metrics(Collector):
             overdue_in = last + 3 * (last - before) - time.monotonic()
             self._results_scraped.wait(min(overdue_in, _LAST_SCRAPE_SECONDS))
 
-    def begin(self, specs: list[LoadSpec]) -> None:
+    def begin(self, specs: list[Load]) -> None:
         """Start of loads that run together; with none, the end of the previous ones."""
         with self._lock:
             self._keep()
-            self._acks = _ACKS[specs[0].acks] if specs else self._acks
+            if specs:
+                self._acks = _ACKS[specs[0].acks] if isinstance(specs[0], WriteLoad) else "all"
             self._rate = sum(spec.rate for spec in specs)
-            writes = any(spec.kind != "consume" for spec in specs)
+            writes = any(not isinstance(spec, ConsumeLoad) for spec in specs)
             self._added = dict.fromkeys(self._written, 0.0) if writes else {}
 
     def update(self, text: str, phase: str, workers: list[dict[str, Any]]) -> None:

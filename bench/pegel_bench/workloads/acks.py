@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from pegel_bench.bench import Bench
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.workloads.latency import latency
 from pegel_bench.workloads.throughput import ACKS, throughput
 
 
-def acks(bench: Bench, spec: LoadSpec, rates: Sequence[float]) -> None:
+def acks(bench: Bench, spec: ProduceLoad, rates: Sequence[float]) -> None:
     """Rows of both workloads; ``rates`` are in records per second. Raises PegelError."""
     throughput(bench, spec, list(ACKS), [spec.partitions], ["raw"])
     for rate in rates:

@@ -10,9 +10,9 @@ import pegel
 from pegel_bench.bench import Bench
 from pegel_bench.goals import Against, Goal
 from pegel_bench.load.access import access
-from pegel_bench.load.clients import WRITING
+from pegel_bench.load.clients import IN_GROUP, WRITING
 from pegel_bench.load.libraries.meter import CALL, columns
-from pegel_bench.load.spec import LoadSpec, records_in
+from pegel_bench.load.spec import LibraryLoad, records_in
 from pegel_bench.workloads.consume import fill
 
 _COMPARED = ("pegel", "librdkafka")
@@ -23,7 +23,7 @@ _PARTITIONS = 3
 
 def clients(
     bench: Bench,
-    spec: LoadSpec,
+    spec: LibraryLoad,
     doings: Sequence[str],
     records: int,
     compared: Sequence[str] = _COMPARED,
@@ -42,11 +42,9 @@ def clients(
     bench.replication = bench.min_insync = 1
     spec = replace(
         spec,
-        kind="client",
         bootstrap=target.bootstrap,
         partitions=_PARTITIONS,
         batch_records=records_in(stored_bytes, spec.record_bytes),
-        warm_up_bytes=CALL * spec.record_bytes,
     )
     try:
         for doing in doings:
@@ -56,9 +54,17 @@ def clients(
                     if bench.interrupt.asked:
                         return
                     with bench.topic(target, _PARTITIONS) as topic:
-                        one = replace(spec, topic=topic, driver=driver, doing=doing, records=count)
+                        one = replace(
+                            spec,
+                            topic=topic,
+                            driver=driver,
+                            method=doing.removesuffix(IN_GROUP),
+                            group=topic if doing.endswith(IN_GROUP) else None,
+                            records=count,
+                        )
                         if doing not in WRITING and spec.lines:
-                            _fill_with_lines(bench.fit(target, one), stored_bytes)
+                            bench.fit(target, one)  # refuses records that exceed the budget
+                            _fill_with_lines(one, stored_bytes)
                         elif doing not in WRITING:
                             fill(bench, target, one, topic, count * spec.record_bytes / 1e6)
                         case: dict[str, object] = {"doing": doing, "client": driver}
@@ -91,7 +97,7 @@ def goals(doings: Sequence[str], compared: Sequence[str]) -> Iterator[Goal]:
             yield replace(goal, figure="standstill_ms", bound=1.0, less=True)
 
 
-def _fill_with_lines(spec: LoadSpec, batch_bytes: int) -> None:
+def _fill_with_lines(spec: LibraryLoad, batch_bytes: int) -> None:
     """Write somewhat more records than will be read. Raises PegelError."""
     keys, values = columns(spec, CALL)
     with (

@@ -17,16 +17,14 @@ from pegel.testing import LocalCluster
 from pegel_bench.bench import Bench, to_row
 from pegel_bench.fleet import run_workers, settle
 from pegel_bench.load.blocking_client import BlockingClient
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import EndToEndLoad, GroupsLoad, Load, ProduceLoad
 from pegel_bench.processes import resident_mb, total_cpu_seconds
 from pegel_bench.quiet import NOTE, Quiet
 from pegel_bench.result import Row
 from pegel_bench.targets import Target, check_own
-from pegel_bench.workloads.consume import check_filled
+from pegel_bench.workloads.consume import write_to_each
 from pegel_bench.workloads.failover import Failure, await_replicas
 
-# All at once: the first record of each partition is due immediately.
-_FIRST_RECORDS_RATE = 1_000_000.0
 # Apache Kafka takes a minute for a few thousand partitions.
 _TIMEOUT = 900.0
 _METADATA_QUESTIONS = 15
@@ -37,7 +35,7 @@ _KILLED_AFTER = 1.5
 _OTHERS_SECONDS = 20.0
 
 
-def clients(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
+def clients(bench: Bench, spec: ProduceLoad, counts: Sequence[int]) -> None:
     """Run this many producers and as many consumers, each with its own connection.
 
     ``spec.rate`` applies to each producer.
@@ -50,9 +48,7 @@ def clients(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
         for number, target in bench.turns():
             with bench.topic(target, count) as topic:
                 one = replace(
-                    spec,
-                    kind="end-to-end",
-                    driver="raw",
+                    EndToEndLoad.like(spec),
                     bootstrap=target.bootstrap,
                     topic=topic,
                     partitions=count,
@@ -61,7 +57,7 @@ def clients(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
                     rate=spec.rate * count,
                 )
                 with bench.interrupt.at_once():
-                    _write_to_each(bench, target, one)
+                    write_to_each(bench, target, one, _TIMEOUT)
                     was_quiet = quiet[target.name].wait()
                 case = {"producers and consumers": f"{count:,}"}
                 bench.add(
@@ -77,7 +73,7 @@ def clients(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
                 )
 
 
-def groups(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
+def groups(bench: Bench, spec: ProduceLoad, counts: Sequence[int]) -> None:
     """Run this many groups of one member, each with ``spec.rate`` commits and heartbeats a second.
 
     Raises:
@@ -88,11 +84,10 @@ def groups(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
         for number, target in bench.turns():
             with bench.topic(target, 1) as topic:
                 one = replace(
-                    spec,
-                    kind="groups",
+                    GroupsLoad.like(spec),
                     bootstrap=target.bootstrap,
                     topic=topic,
-                    connections=count,
+                    groups=count,
                     rate=2 * spec.rate * count,
                 )
                 # The first commits of all groups create the files of the offsets topic.
@@ -119,38 +114,15 @@ def _quiet(bench: Bench, counts: Sequence[int], rate_each: float) -> dict[str, Q
     if not counts:
         return {}
     for target in bench.targets:
-        spec = LoadSpec(bootstrap=target.bootstrap, topic="", acks=-1, partitions=3)
+        spec = ProduceLoad(bootstrap=target.bootstrap, partitions=3)
         bench.warm(target, replace(spec, rate=rate_each * max(counts)))
     return {t.name: Quiet(t, bench.interrupt) for t in bench.targets}
-
-
-def _write_to_each(bench: Bench, target: Target, spec: LoadSpec) -> float:
-    """Write one record to each partition, which creates its files; returns the seconds it took.
-
-    Raises:
-        PegelError: some records are missing.
-    """
-    first = replace(
-        spec,
-        kind="produce",
-        driver="raw",
-        connections=1,
-        reader_each=False,
-        acks=-1,
-        warm_up=0.0,
-        rate=_FIRST_RECORDS_RATE,
-        seconds=spec.partitions / _FIRST_RECORDS_RATE,
-        drain=_TIMEOUT,
-    )
-    result = bench.load(target, first, "a record to each partition", measured=False)
-    check_filled(target, result)
-    return result.seconds
 
 
 def _loaded(
     bench: Bench,
     target: Target,
-    spec: LoadSpec,
+    spec: Load,
     case: dict[str, Any],
     workload: str,
     number: int,
@@ -170,7 +142,7 @@ def _resident(target: Target) -> float:
     return statistics.mean(resident_mb(pid) for pid in target.pids().values())
 
 
-def partitions(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
+def partitions(bench: Bench, spec: ProduceLoad, counts: Sequence[int]) -> None:
     """Create this many partitions with a record in each; then kill a broker, then all of them.
 
     Raises:
@@ -193,7 +165,7 @@ def partitions(bench: Bench, spec: LoadSpec, counts: Sequence[int]) -> None:
                 bench.add(row)
 
 
-def _crowd(bench: Bench, target: Target, spec: LoadSpec, row: Row, quiet: Quiet) -> None:
+def _crowd(bench: Bench, target: Target, spec: ProduceLoad, row: Row, quiet: Quiet) -> None:
     def say(text: str) -> None:
         bench.watcher.say(f"  {target.name}, {spec.partitions:,} partitions: {text}")
 
@@ -202,7 +174,7 @@ def _crowd(bench: Bench, target: Target, spec: LoadSpec, row: Row, quiet: Quiet)
         spec = replace(spec, topic=topic)
         figures["created_s"] = time.monotonic() - began
         say(f"created after {figures['created_s']:.1f} s, writing a record to each")
-        figures["written_s"] = _write_to_each(bench, target, spec)
+        figures["written_s"] = write_to_each(bench, target, spec, _TIMEOUT)
         say(f"written after {figures['written_s']:.1f} s, waiting for quiet")
         if not quiet.wait():
             row.notes.append(NOTE)
@@ -221,9 +193,9 @@ def _at_rest(bench: Bench, target: Target, topic: str) -> dict[str, float]:
     cpu, began = total_cpu_seconds(pids), time.monotonic()
     settle(_IDLE_SECONDS, bench.interrupt)
     used = (total_cpu_seconds(pids) - cpu) / (time.monotonic() - began)
-    asker = BlockingClient(target.bootstrap)
-    answers = [asker.metadata_seconds(topic) for _ in range(_METADATA_QUESTIONS)]
-    asker.close()
+    client = BlockingClient(target.bootstrap)
+    answers = [client.metadata_seconds(topic) for _ in range(_METADATA_QUESTIONS)]
+    client.close()
     return {
         "resident_mb": _resident(target),
         "idle_cpu_percent": 100 * used / len(pids),
@@ -231,13 +203,11 @@ def _at_rest(bench: Bench, target: Target, topic: str) -> dict[str, float]:
     }
 
 
-def _gap(bench: Bench, target: Target, spec: LoadSpec, row: Row) -> float:
+def _gap(bench: Bench, target: Target, spec: ProduceLoad, row: Row) -> float:
     """Longest time from when a record was due to its acknowledgement, as a broker is killed."""
     own = isinstance(target.cluster, LocalCluster)
     load = replace(
         spec,
-        kind="produce",
-        driver="raw",
         bootstrap=target.bootstrap,
         acks=-1,
         warm_up=0.0,
@@ -277,14 +247,14 @@ def _seconds_back(target: Target, topic: str, count: int) -> float:
     cluster.kill_all()
     began = time.monotonic()
     cluster.restart(*cluster.nodes)
-    asker = BlockingClient(target.bootstrap, timeout=60.0)
+    client = BlockingClient(target.bootstrap, timeout=60.0)
     while True:
         try:
-            asker.leaders(topic, count, _TIMEOUT)
+            client.leaders(topic, count, _TIMEOUT)
             break
         except PegelError:
             if time.monotonic() - began > _TIMEOUT:
                 raise
             time.sleep(0.05)
-    asker.close()
+    client.close()
     return time.monotonic() - began

@@ -6,15 +6,17 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from pegel_bench.bench import Bench
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import EndToEndLoad, ProduceLoad
 from pegel_bench.workloads.throughput import ACKS
 
 
-def end_to_end(bench: Bench, spec: LoadSpec, acks: Sequence[str], drivers: Sequence[str]) -> None:
+def end_to_end(
+    bench: Bench, spec: EndToEndLoad, acks: Sequence[str], drivers: Sequence[str]
+) -> None:
     """A row for each driver and acknowledgement mode. Raises PegelError."""
     for target in bench.targets:
-        first = replace(spec, kind="produce", driver="raw", bootstrap=target.bootstrap, records=0)
-        bench.warm(target, replace(first, payload_file=""))
+        first = replace(ProduceLoad.like(spec), connections=spec.producers, payload_file="")
+        bench.warm(target, replace(first, bootstrap=target.bootstrap))
     rate = f"{spec.rate:,.10g}/s" if spec.rate else "unlimited"
     for driver in drivers:
         for mode in acks:
@@ -25,7 +27,6 @@ def end_to_end(bench: Bench, spec: LoadSpec, acks: Sequence[str], drivers: Seque
                 with bench.topic(target, spec.partitions) as topic:
                     one = replace(
                         spec,
-                        kind="end-to-end",
                         bootstrap=target.bootstrap,
                         topic=topic,
                         acks=ACKS[mode],

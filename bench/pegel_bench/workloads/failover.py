@@ -13,7 +13,7 @@ from pegel_bench.bench import Bench, to_row
 from pegel_bench.demo.timeline import failover as logged_moments
 from pegel_bench.fleet import run_together
 from pegel_bench.load.blocking_client import BlockingClient
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProbeLoad
 from pegel_bench.result import Row
 from pegel_bench.targets import Target, check_own
 from pegel_bench.workloads.throughput import ACKS
@@ -26,7 +26,7 @@ _NAMES = {"raw": "prober", "pegel": "pegel", "librdkafka": "librdkafka"}
 
 def failover(
     bench: Bench,
-    spec: LoadSpec,
+    spec: ProbeLoad,
     hows: Sequence[str],
     drivers: Sequence[str],
     whoms: Sequence[str] = ("any",),
@@ -57,7 +57,7 @@ def failover(
 def _once(
     bench: Bench,
     target: Target,
-    spec: LoadSpec,
+    spec: ProbeLoad,
     how: str,
     whom: str,
     drivers: Sequence[str],
@@ -68,9 +68,7 @@ def _once(
     # Kafka's session timeout is 9 s, so it takes longer than that to replace a killed leader.
     seconds = spec.seconds if isinstance(cluster, LocalCluster) else max(spec.seconds, 20.0)
     specs = [
-        replace(
-            spec, bootstrap=target.bootstrap, kind="probe", driver=driver, worker=i, seconds=seconds
-        )
+        replace(spec, bootstrap=target.bootstrap, driver=driver, worker=i, seconds=seconds)
         for i, driver in enumerate(drivers)
     ]
     leader = _leader(target, spec.topic)
@@ -121,9 +119,9 @@ def _once(
 
 
 def _leader(target: Target, topic: str) -> int:
-    asker = BlockingClient(target.bootstrap)
-    address = "{}:{}".format(*asker.leaders(topic, 1)[0])
-    asker.close()
+    client = BlockingClient(target.bootstrap)
+    address = "{}:{}".format(*client.leaders(topic, 1)[0])
+    client.close()
     assert target.cluster is not None
     for node_id, node in target.cluster.nodes.items():
         if node.client == address:
@@ -203,8 +201,8 @@ def longest_gap(
 
 def await_replicas(target: Target, topic: str, within: float = _REPLICAS_WAIT) -> None:
     """Wait until the restarted broker is in sync again."""
-    asker = BlockingClient(target.bootstrap)
+    client = BlockingClient(target.bootstrap)
     deadline = time.monotonic() + within
-    while not asker.in_sync(topic) and time.monotonic() < deadline:
+    while not client.in_sync(topic) and time.monotonic() < deadline:
         time.sleep(0.1)
-    asker.close()
+    client.close()

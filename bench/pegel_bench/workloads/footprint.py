@@ -11,7 +11,7 @@ from dataclasses import replace
 from pegel.config import parse_bootstrap
 from pegel_bench.bench import Bench
 from pegel_bench.fleet import settle
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.load.wire import connect
 from pegel_bench.processes import resident_mb, total_cpu_seconds
 from pegel_bench.quiet import NOTE, Quiet
@@ -24,7 +24,7 @@ _SETTLE = 3.0
 
 def footprint(
     bench: Bench,
-    spec: LoadSpec,
+    spec: ProduceLoad,
     partitions: Sequence[int],
     connections: Sequence[int],
     identities: Sequence[int] = (),
@@ -64,7 +64,7 @@ def footprint(
 def _idle(
     bench: Bench,
     target: Target,
-    spec: LoadSpec,
+    spec: ProduceLoad,
     kind: str,
     count: int,
     case: dict[str, object],
@@ -137,7 +137,7 @@ def _measure(bench: Bench, target: Target, seconds: float) -> dict[str, float]:
     }
 
 
-def _after_load(bench: Bench, target: Target, spec: LoadSpec, number: int) -> Row:
+def _after_load(bench: Bench, target: Target, spec: ProduceLoad, number: int) -> Row:
     """Run at full throughput for the length of a measurement, in batches of half a megabyte."""
     with bench.topic(target, 3) as topic:
         one = replace(

@@ -13,7 +13,7 @@ from dataclasses import replace
 from pegel_bench import delay
 from pegel_bench.bench import Bench
 from pegel_bench.load import budget
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import EndToEndLoad, ProduceLoad
 from pegel_bench.rate_search import Outcome, Step, highest_held, lowest_missed, next_rate
 from pegel_bench.result import HIGHEST_RATE, RATE_STEPS, Row
 from pegel_bench.targets import Target
@@ -33,7 +33,12 @@ _KEPT = ("p50_ms", "p99_ms", "consumed_p50_ms", "consumed_p99_ms", "limited_p99_
 
 
 def highest_rate(
-    bench: Bench, spec: LoadSpec, acks: Sequence[str], limit_ms: float, *, to_consumer: bool = False
+    bench: Bench,
+    spec: ProduceLoad,
+    acks: Sequence[str],
+    limit_ms: float,
+    *,
+    to_consumer: bool = False,
 ) -> None:
     """For each mode, a row for each step from ``spec.rate`` on, and one with the result.
 
@@ -43,11 +48,13 @@ def highest_rate(
     Raises:
         PegelError.
     """
+    spec = replace(EndToEndLoad.like(spec), driver=spec.driver)
+    first = replace(ProduceLoad.like(spec), connections=spec.connections * spec.producers)
     for target in bench.targets:
-        bench.warm(target, replace(spec, driver="raw", bootstrap=target.bootstrap, payload_file=""))
+        bench.warm(target, replace(first, bootstrap=target.bootstrap, payload_file=""))
     is_compacted = "compact" in bench.topic_config.get("cleanup.policy", "")
     for mode in acks:
-        load = replace(spec, kind="end-to-end", acks=ACKS[mode], is_compacted=is_compacted)
+        load = replace(spec, acks=ACKS[mode], is_compacted=is_compacted)
         figure = "consumed_p99_ms" if to_consumer or mode == "0" else "p99_ms"
         for number, target in bench.turns():
             _Search(bench, target, load, mode, number, figure=figure, limit_ms=limit_ms).run()
@@ -60,7 +67,7 @@ class _Search:
         self,
         bench: Bench,
         target: Target,
-        spec: LoadSpec,
+        spec: EndToEndLoad,
         mode: str,
         number: int,
         *,

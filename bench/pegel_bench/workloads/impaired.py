@@ -10,7 +10,7 @@ from dataclasses import replace
 import pegel
 from pegel.testing import LocalCluster
 from pegel_bench.bench import Bench
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.stutter import stuttering
 from pegel_bench.targets import Target, administer, check_own
 
@@ -21,7 +21,7 @@ SLOW_WARM_UP = 5.0
 _RECOVERY_PAUSE = 0.5
 
 
-def impaired(bench: Bench, spec: LoadSpec, faults: Sequence[str]) -> None:
+def impaired(bench: Bench, spec: ProduceLoad, faults: Sequence[str]) -> None:
     """A row for each fault; the load is an open loop. Raises PegelError, ClusterError.
 
     The targets need controllers that are not brokers (``Plan.separate_roles``).

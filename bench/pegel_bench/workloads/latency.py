@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from pegel_bench.bench import Bench
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import EndToEndLoad, ProduceLoad
 from pegel_bench.workloads.throughput import ACKS
 
 
 def latency(
     bench: Bench,
-    spec: LoadSpec,
+    spec: ProduceLoad,
     modes: Sequence[str],
     acks: Sequence[str],
     drivers: Sequence[str],
@@ -34,7 +34,7 @@ def latency(
     ]
     for driver in drivers:
         for mode, rate in loads:
-            kind = "end-to-end" if mode == "open" and "0" in acks else spec.kind
+            load = EndToEndLoad.like(spec) if mode == "open" and "0" in acks else spec
             for ack in (ack for ack in acks if ack != "0" or mode == "open"):
                 case: dict[str, object] = {"mode": _text(mode, rate, spec), "acks": ack}
                 if len(drivers) > 1:
@@ -46,8 +46,7 @@ def latency(
                 for number, target in bench.turns():
                     with bench.topic(target, partitions) as topic:
                         one = replace(
-                            spec,
-                            kind=kind,
+                            load,
                             bootstrap=target.bootstrap,
                             topic=topic,
                             partitions=partitions,
@@ -60,7 +59,7 @@ def latency(
                         bench.add(bench.measure(target, one, dict(case), "latency", number))
 
 
-def _text(mode: str, rate: float, spec: LoadSpec) -> str:
+def _text(mode: str, rate: float, spec: ProduceLoad) -> str:
     if mode == "open":
         return f"open loop {rate:,.10g}/s"
     return "one at a time" if mode == "one" else f"{spec.in_flight} deep"

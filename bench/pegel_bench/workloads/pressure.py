@@ -12,14 +12,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from pegel_bench.bench import Bench
-from pegel_bench.load.spec import TOPIC_PREFIX, LoadSpec
+from pegel_bench.load.spec import TOPIC_PREFIX, ProduceLoad
 from pegel_bench.load.topic_churn import TopicChurn
 from pegel_bench.processes import signals_held
 from pegel_bench.result import Row
 from pegel_bench.targets import Target
 
 
-def pressure(bench: Bench, spec: LoadSpec, programs: Sequence[int], folder: str | None) -> None:
+def pressure(bench: Bench, spec: ProduceLoad, programs: Sequence[int], folder: str | None) -> None:
     """A row for each number of other programs; the load is an open loop with acks=all.
 
     They write to ``folder``, by default to the data directory of a cluster that was started here.
@@ -37,7 +37,7 @@ def pressure(bench: Bench, spec: LoadSpec, programs: Sequence[int], folder: str 
 
 
 def _measure(
-    bench: Bench, target: Target, spec: LoadSpec, programs: int, folder: str | None, number: int
+    bench: Bench, target: Target, spec: ProduceLoad, programs: int, folder: str | None, number: int
 ) -> Row:
     where = folder or (str(target.cluster.data_dir) if target.cluster else tempfile.gettempdir())
     prefix = f"{TOPIC_PREFIX}changed-{secrets.token_hex(6)}"

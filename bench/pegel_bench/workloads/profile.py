@@ -14,7 +14,7 @@ import pegel
 from pegel.errors import PegelError
 from pegel.testing import LocalCluster
 from pegel_bench.fleet import Interrupt, run_workers
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.load.values import Values
 from pegel_bench.load.wire import prepare
 from pegel_bench.processes import total_cpu_seconds
@@ -80,7 +80,7 @@ def part_of(stack: Sequence[str]) -> str:
     return OTHER
 
 
-def profile(acks: Sequence[str], load: LoadSpec, say: Callable[[str], None]) -> list[Profile]:
+def profile(acks: Sequence[str], load: ProduceLoad, say: Callable[[str], None]) -> list[Profile]:
     """Run ``load`` on a new cluster of three brokers.
 
     Raises:
@@ -136,7 +136,7 @@ def profile(acks: Sequence[str], load: LoadSpec, say: Callable[[str], None]) -> 
     return found
 
 
-def _least(load: LoadSpec, cluster: LocalCluster) -> tuple[float, float]:
+def _least(load: ProduceLoad, cluster: LocalCluster) -> tuple[float, float]:
     request = prepare(replace(load, topic="profile", acks=-1), 0, Values(load))[0]
     return bare(sum(map(len, request.frame(0))), str(cluster.data_dir))
 

@@ -11,7 +11,7 @@ import pegel
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
 from pegel_bench.bench import Bench
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad, QueueLoad
 from pegel_bench.targets import Target, administer
 from pegel_bench.workloads.consume import fill
 
@@ -20,7 +20,7 @@ SETTINGS: Mapping[str, str] = {"group.share.max.size": "1000"}
 _FIRST = {"share.auto.offset.reset": "earliest"}
 
 
-def queue(bench: Bench, spec: LoadSpec, workers: Sequence[int], jobs: int) -> None:
+def queue(bench: Bench, spec: ProduceLoad, workers: Sequence[int], jobs: int) -> None:
     """A row for each number of workers; each time, a new group gets the same jobs.
 
     Raises:
@@ -38,24 +38,23 @@ def queue(bench: Bench, spec: LoadSpec, workers: Sequence[int], jobs: int) -> No
             fill(bench, target, one, topic, jobs * spec.record_bytes / 1e6)
             if bench.setup["first_warm_up"]:
                 with _group(target, f"{topic}-warm-up") as group:
-                    one = replace(
-                        one, kind="queue", topic=topic, group=group, connections=max(workers)
+                    first = replace(
+                        QueueLoad.like(one), topic=topic, group=group, members=max(workers)
                     )
-                    bench.load(target, one, "warm-up of the share group", measured=False)
+                    bench.load(target, first, "warm-up of the share group", measured=False)
         for count in workers:
             for number, target in bench.turns():
                 topic = topics[target.name]
                 with _group(target, f"{topic}-{count}-{number}") as group:
-                    one = replace(
-                        spec,
-                        kind="queue",
+                    load = replace(
+                        QueueLoad.like(spec),
                         bootstrap=target.bootstrap,
                         topic=topic,
                         group=group,
-                        connections=count,
+                        members=count,
                     )
                     case: dict[str, object] = {"workers": f"{count:,}"}
-                    bench.add(bench.measure(target, one, case, "queue", number))
+                    bench.add(bench.measure(target, load, case, "queue", number))
 
 
 @contextlib.contextmanager

@@ -14,12 +14,12 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from pegel_bench.bench import Bench
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.quiet import NOTE, Quiet
 from pegel_bench.targets import Target
 
 
-def sweep(bench: Bench, spec: LoadSpec, over: str, values: Sequence[int]) -> None:
+def sweep(bench: Bench, spec: ProduceLoad, over: str, values: Sequence[int]) -> None:
     """A row for each value. Raises PegelError."""
     quiet = {target.name: Quiet(target, bench.interrupt) for target in bench.targets}
     for target in bench.targets:
@@ -56,7 +56,7 @@ def sweep(bench: Bench, spec: LoadSpec, over: str, values: Sequence[int]) -> Non
 
 
 def _use_once(
-    bench: Bench, target: Target, spec: LoadSpec, case: dict[str, object], quiet: Quiet
+    bench: Bench, target: Target, spec: ProduceLoad, case: dict[str, object], quiet: Quiet
 ) -> bool:
     """Send once to every partition over every connection, and wait until the brokers are idle.
 

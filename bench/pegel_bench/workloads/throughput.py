@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from pegel_bench.bench import Bench
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 
 ACKS = {"0": 0, "1": 1, "all": -1}
 
 
 def throughput(
     bench: Bench,
-    spec: LoadSpec,
+    spec: ProduceLoad,
     acks: Sequence[str],
     partitions: Sequence[int],
     drivers: Sequence[str],

@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from pegel_bench.bench import Bench
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ConsumeLoad, TransactionLoad
 from pegel_bench.workloads.consume import check_filled
 
 # For the topic that is read: each partition has a marker after this many records.
@@ -15,7 +15,7 @@ _FILLED_BY, _RECORDS_EACH = 10, 500
 
 
 def transactions(
-    bench: Bench, spec: LoadSpec, records: Sequence[int], producers: Sequence[int]
+    bench: Bench, spec: TransactionLoad, records: Sequence[int], producers: Sequence[int]
 ) -> None:
     """A row for each number of records per transaction, and of producers. Raises PegelError."""
     for target in bench.targets:
@@ -30,12 +30,12 @@ def transactions(
                         bootstrap=target.bootstrap,
                         topic=topic,
                         batch_records=size,
-                        connections=count,
+                        producers=count,
                     )
                     bench.add(bench.measure(target, one, dict(case), "transactions", number))
 
 
-def read_transactions(bench: Bench, spec: LoadSpec, megabytes: float) -> None:
+def read_transactions(bench: Bench, spec: TransactionLoad, megabytes: float) -> None:
     """Fill a topic in transactions, then read it with and without read_committed.
 
     Raises:
@@ -50,7 +50,7 @@ def read_transactions(bench: Bench, spec: LoadSpec, megabytes: float) -> None:
                 bootstrap=target.bootstrap,
                 topic=topic,
                 batch_records=_RECORDS_EACH,
-                connections=_FILLED_BY,
+                producers=_FILLED_BY,
                 warm_up=0.0,
                 seconds=120.0,
                 max_bytes=int(megabytes * 1e6),
@@ -60,12 +60,10 @@ def read_transactions(bench: Bench, spec: LoadSpec, megabytes: float) -> None:
         for committed in (False, True):
             case: dict[str, object] = {"isolation": f"read_{'un' * (not committed)}committed"}
             for number, target in bench.turns():
-                one = replace(
-                    spec,
-                    kind="consume",
-                    driver="raw",
+                reading = replace(
+                    ConsumeLoad.like(spec),
                     bootstrap=target.bootstrap,
                     topic=topics[target.name],
                     committed=committed,
                 )
-                bench.add(bench.measure(target, one, dict(case), "consume", number))
+                bench.add(bench.measure(target, reading, dict(case), "consume", number))

@@ -17,7 +17,7 @@ from dev.measure.figures.catalogue import APPLICATIONS, Application
 from pegel.errors import PegelError
 from pegel_bench.bench import Bench
 from pegel_bench.kafka import KafkaCluster
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.processes import run_to_end, total_cpu_seconds
 from pegel_bench.result import Row
 from pegel_bench.targets import Target
@@ -29,7 +29,7 @@ _WARMING_LOAD = APPLICATIONS["services"]
 _LONGER = 2
 
 
-def applications(bench: Bench, spec: LoadSpec) -> None:
+def applications(bench: Bench, spec: ProduceLoad) -> None:
     """A row for each load. Raises PegelError."""
     with tempfile.TemporaryDirectory() as folder:
         program = f"{folder}/services"
@@ -51,7 +51,7 @@ def applications(bench: Bench, spec: LoadSpec) -> None:
 
 def _warm(bench: Bench, target: Target, program: str) -> None:
     """These loads have fixed rates, so what rises is the rate for each core of the brokers."""
-    bench.warm(target, LoadSpec(bootstrap=target.bootstrap, topic="", partitions=3))
+    bench.warm(target, ProduceLoad(bootstrap=target.bootstrap, topic="", partitions=3))
     bench.watcher.say(f"{target.name}: warm-up with producers and groups")
     measure = partial(_measure, bench, target, program, _WARMING_LOAD, STEP_SECONDS)
     if isinstance(target.cluster, KafkaCluster):

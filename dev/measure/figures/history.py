@@ -30,7 +30,7 @@ from pegel_bench.bench import Bench
 from pegel_bench.fleet import run_workers
 from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load.latencies import Latencies
-from pegel_bench.load.spec import LoadSpec, records_in
+from pegel_bench.load.spec import ConsumeLoad, ProduceLoad, records_in
 from pegel_bench.result import Row
 from pegel_bench.targets import Target, administer
 
@@ -58,7 +58,7 @@ class _Site:
     live: StoredTopic
 
 
-def history(bench: Bench, spec: LoadSpec) -> None:
+def history(bench: Bench, spec: ProduceLoad) -> None:
     """A row for each load, on clusters of two brokers. Raises OSError, PegelError, ClusterError."""
     with bench.interrupt.at_once(), contextlib.ExitStack() as proxies:
         sites = {target.name: _prepare(bench, target, spec) for target in bench.targets}
@@ -86,7 +86,7 @@ def history(bench: Bench, spec: LoadSpec) -> None:
         _rounds(bench, sites, "far-move", loads["move"])
 
 
-def _prepare(bench: Bench, target: Target, spec: LoadSpec) -> _Site:
+def _prepare(bench: Bench, target: Target, spec: ProduceLoad) -> _Site:
     bench.watcher.say(f"{target.name}: writing the history")
     single = StoredTopic(target, "single", _PARTITIONS)
     single.create()
@@ -139,11 +139,10 @@ def _replay(topic: StoredTopic, seconds: float) -> Figures:
         return {"cpu_s_per_gb": cpu_seconds() / read_bytes * 1e9}
 
 
-def _live_beside_replay(bench: Bench, site: _Site, spec: LoadSpec) -> Figures:
+def _live_beside_replay(bench: Bench, site: _Site, spec: ProduceLoad) -> Figures:
     topic = site.single
     reading = replace(
-        spec,
-        kind="consume",
+        ConsumeLoad.like(spec),
         bootstrap=topic.target.bootstrap,
         topic=topic.name,
         partitions=topic.partitions,
@@ -161,7 +160,7 @@ def _live_beside_replay(bench: Bench, site: _Site, spec: LoadSpec) -> Figures:
     return {"p99_ms": _p99_ms(waits)}
 
 
-def _move_beside_client(topic: StoredTopic, live: StoredTopic, spec: LoadSpec) -> Figures:
+def _move_beside_client(topic: StoredTopic, live: StoredTopic, spec: ProduceLoad) -> Figures:
     with _live_writes(live, spec) as waits:
         seconds_per_gb = _add_replica(topic)
     _remove_replica(topic)
@@ -191,7 +190,7 @@ def _remove_replica(topic: StoredTopic) -> None:
 
 
 def _compaction(
-    target: Target, spec: LoadSpec, as_written: Callable[[Iterable[bytes]], Iterator[bytes]]
+    target: Target, spec: ProduceLoad, as_written: Callable[[Iterable[bytes]], Iterator[bytes]]
 ) -> Figures:
     """Every key is written twice, so compaction is complete when half of the bytes are left."""
     topic = StoredTopic(target, f"table-{uuid.uuid4().hex}", _COMPACTED_PARTITIONS)
@@ -211,7 +210,7 @@ def _compaction(
 
 
 @contextlib.contextmanager
-def _live_writes(topic: StoredTopic, spec: LoadSpec) -> Iterator[Latencies]:
+def _live_writes(topic: StoredTopic, spec: ProduceLoad) -> Iterator[Latencies]:
     """Write one record at a time during the block. A failed write is raised at its end."""
     waits, has_ended = Latencies(), threading.Event()
     batches = list(keyed_batches(1, 1, spec.record_bytes))

@@ -17,7 +17,7 @@ from pegel_bench.baseline import TOPIC_CONFIG
 from pegel_bench.bench import Bench, Watcher
 from pegel_bench.fleet import Interrupt
 from pegel_bench.kafka import DEFAULT_HEAP
-from pegel_bench.load.spec import LoadSpec, records_in
+from pegel_bench.load.spec import LibraryLoad, ProbeLoad, ProduceLoad, records_in
 from pegel_bench.result import Report
 from pegel_bench.targets import Plan, Target, kill_own, targets
 from pegel_bench.workloads.clients import clients
@@ -57,12 +57,12 @@ class Part:
     """
 
     tables: tuple[str, ...]
-    stages: tuple[tuple[Plan, Callable[[Bench, LoadSpec], None]], ...]
+    stages: tuple[tuple[Plan, Callable[[Bench, ProduceLoad], None]], ...]
     conditions: str
     writes_much: bool = False
 
 
-def _batches(bench: Bench, spec: LoadSpec) -> None:
+def _batches(bench: Bench, spec: ProduceLoad) -> None:
     for size, batch_bytes in BATCH_BYTES.items():
         bench.context = {"batches": size}
         throughput(bench, _in_batches(spec, batch_bytes), ACKS, [_PARTITIONS], ["raw"])
@@ -70,34 +70,38 @@ def _batches(bench: Bench, spec: LoadSpec) -> None:
     consume(bench, _in_batches(spec, BATCH_BYTES["16 KB"]), ["raw"], _READ_MEGABYTES)
 
 
-def _in_batches(spec: LoadSpec, batch_bytes: int) -> LoadSpec:
+def _in_batches(spec: ProduceLoad, batch_bytes: int) -> ProduceLoad:
     return replace(spec, batch_records=records_in(batch_bytes, spec.record_bytes))
 
 
-def _requests(bench: Bench, spec: LoadSpec) -> None:
+def _requests(bench: Bench, spec: ProduceLoad) -> None:
     latency(bench, spec, ["one"], ["1", "all"], ["raw"])
     kafka_tools(bench, int(_TOOL_RECORDS * spec.seconds), _RECORD_BYTES)
 
 
-def _clients(bench: Bench, spec: LoadSpec) -> None:
-    spec = replace(spec, lines=True, client_settings={"fetch.queue.backoff.ms": "10"})
-    clients(bench, spec, list(DOINGS), int(_CLIENT_RECORDS * spec.seconds), list(CLIENTS))
+def _clients(bench: Bench, spec: ProduceLoad) -> None:
+    load = replace(
+        LibraryLoad.like(spec), lines=True, client_settings={"fetch.queue.backoff.ms": "10"}
+    )
+    clients(bench, load, list(DOINGS), int(_CLIENT_RECORDS * spec.seconds), list(CLIENTS))
     for package in ("confluent-kafka", "aiokafka"):
         bench.report.targets[package] = {"version": f"{package} {version(package)}"}
 
 
-def _impaired(bench: Bench, spec: LoadSpec) -> None:
+def _impaired(bench: Bench, spec: ProduceLoad) -> None:
     impaired(bench, replace(spec, rate=_FAULT_RATE), [NO_MAJORITY, SLOW_BROKER])
 
 
-def _failover(bench: Bench, spec: LoadSpec) -> None:
+def _failover(bench: Bench, spec: ProduceLoad) -> None:
     for target in bench.targets:
         bench.warm(target, replace(spec, bootstrap=target.bootstrap))
-    probing = replace(spec, partitions=1, rate=_FAULT_RATE, seconds=_FAILOVER_SECONDS)
+    probing = replace(
+        ProbeLoad.like(spec), partitions=1, rate=_FAULT_RATE, seconds=_FAILOVER_SECONDS
+    )
     failover(bench, probing, ["kill"], ["raw"])
 
 
-def _footprint(bench: Bench, spec: LoadSpec) -> None:
+def _footprint(bench: Bench, spec: ProduceLoad) -> None:
     footprint(bench, replace(spec, seconds=1.0), [], [])
 
 
@@ -143,7 +147,7 @@ class _LevelBench(Bench):
 
 def measure(part: Part, effort: Effort, watcher: Watcher, interrupt: Interrupt) -> Report:
     """Raises PegelError, ClusterError, OSError, KeyboardInterrupt."""
-    spec = LoadSpec(
+    spec = ProduceLoad(
         bootstrap="",
         topic="",
         partitions=_PARTITIONS,

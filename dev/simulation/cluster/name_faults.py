@@ -27,8 +27,8 @@ _RESETS = 12  # more than two hosts have connections
 def _mislead(cluster: Cluster, name: str, answer: Answer, arguments: Arguments) -> None:
     """Give ``answer`` to the share of the hosts that the fault has drawn, for its duration."""
     r, names = Random(f"{arguments['choice']}-{name}"), cluster.network.names
-    askers = [host for host in all_hosts(cluster) if r.random() < arguments["share"]]
-    names.mislead(askers, name, answer)
+    clients = [host for host in all_hosts(cluster) if r.random() < arguments["share"]]
+    names.mislead(clients, name, answer)
     if answer.host == UNUSED_ADDRESS:
         # An attempt to connect that begins just before the end still goes to the silent address.
         ends = cluster.now + arguments["seconds"]

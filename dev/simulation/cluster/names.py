@@ -42,13 +42,13 @@ class Names:
             self._addresses[host], self._hosts[address] = address, host
         return self._addresses[host]
 
-    def answer(self, asker: str, name: str) -> Answer:
+    def answer(self, client: str, name: str) -> Answer:
         """``name`` may also be an IP address."""
-        return self._wrong.get((asker, name)) or Answer(self._hosts.get(name, name))
+        return self._wrong.get((client, name)) or Answer(self._hosts.get(name, name))
 
-    def mislead(self, askers: Iterable[str], name: str, answer: Answer) -> None:
+    def mislead(self, clients: Iterable[str], name: str, answer: Answer) -> None:
         """Give these hosts this answer. A host always knows its own name, as a pod does."""
-        self._wrong |= {(asker, name): answer for asker in askers if asker != name}
+        self._wrong |= {(client, name): answer for client in clients if client != name}
 
     def correct(self, name: str) -> None:
         self._wrong = {key: answer for key, answer in self._wrong.items() if key[1] != name}

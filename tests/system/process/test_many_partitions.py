@@ -21,10 +21,10 @@ def test_a_new_topic_can_be_used_as_soon_as_it_is_confirmed() -> None:
             await client.create_topic("many", partitions=PARTITIONS, replication=3, timeout=WAIT)
 
     with LocalCluster(brokers=3, settings=PATIENT) as cluster:
-        asker = BlockingClient(cluster.bootstrap)
-        asker.addresses()  # already connected: the first request is sent at once
+        client = BlockingClient(cluster.bootstrap)
+        client.addresses()  # already connected: the first request is sent at once
         asyncio.run(create(cluster.bootstrap))
-        asker.leaders("many", PARTITIONS, wait=0.0)
+        client.leaders("many", PARTITIONS, wait=0.0)
         for partition in reversed(range(PARTITIONS)):  # the last ones are hosted last
-            assert asker.end_offset("many", partition) == 0  # raises what the leader answers
-        asker.close()
+            assert client.end_offset("many", partition) == 0  # raises what the leader answers
+        client.close()

@@ -10,11 +10,11 @@ from pegel.errors import PegelError
 from pegel_bench.load.access import access
 from pegel_bench.load.libraries.meter import CALL, WAIT, Meter, Tasks
 from pegel_bench.load.libraries.pegel_async import in_loop
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import LibraryLoad
 
 
 @asynccontextmanager
-async def _producer(spec: LoadSpec, meter: Meter, linger_ms: int) -> AsyncIterator[Any]:
+async def _producer(spec: LibraryLoad, meter: Meter, linger_ms: int) -> AsyncIterator[Any]:
     """A producer that has already written something; idempotent with acks=all, like ours."""
     from aiokafka import AIOKafkaProducer
 
@@ -32,21 +32,21 @@ async def _producer(spec: LoadSpec, meter: Meter, linger_ms: int) -> AsyncIterat
         meter.end(spec.records)
 
 
-async def _send(spec: LoadSpec, meter: Meter) -> None:
+async def _send(spec: LibraryLoad, meter: Meter) -> None:
     topic = spec.topic
     async with _producer(spec, meter, 5) as producer:
         for key, value in meter.each(spec.records):
             await producer.send(topic, value, key=key)
 
 
-async def _on_delivery(spec: LoadSpec, meter: Meter) -> None:
+async def _on_delivery(spec: LibraryLoad, meter: Meter) -> None:
     topic, on_delivery = spec.topic, meter.on_delivery
     async with _producer(spec, meter, 5) as producer:
         for key, value in meter.each(spec.records):
             (await producer.send(topic, value, key=key)).add_done_callback(on_delivery)
 
 
-async def _send_and_wait(spec: LoadSpec, meter: Meter) -> None:
+async def _send_and_wait(spec: LibraryLoad, meter: Meter) -> None:
     topic = spec.topic
     async with _producer(spec, meter, 0) as producer:
         for key, value in meter.each(spec.records):
@@ -54,20 +54,20 @@ async def _send_and_wait(spec: LoadSpec, meter: Meter) -> None:
 
 
 @asynccontextmanager
-async def _consumer(spec: LoadSpec) -> AsyncIterator[Any]:
+async def _consumer(spec: LibraryLoad) -> AsyncIterator[Any]:
     from aiokafka import AIOKafkaConsumer
 
     _check_plain()
     async with AIOKafkaConsumer(
         spec.topic,
         bootstrap_servers=spec.bootstrap,
-        group_id=spec.group or None,
+        group_id=spec.group,
         auto_offset_reset="earliest",
     ) as consumer:
         yield consumer
 
 
-async def _getmany(spec: LoadSpec, meter: Meter) -> None:
+async def _getmany(spec: LibraryLoad, meter: Meter) -> None:
     async with _consumer(spec) as consumer:
         seen = skipped = await _several(consumer)
         meter.begin()
@@ -84,7 +84,7 @@ async def _several(consumer: Any) -> int:
     return sum(len([message.value for message in messages]) for messages in found.values())
 
 
-async def _getone(spec: LoadSpec, meter: Meter) -> None:
+async def _getone(spec: LibraryLoad, meter: Meter) -> None:
     async with _consumer(spec) as consumer:
         await consumer.getone()
         meter.begin()

@@ -9,11 +9,11 @@ from typing import Any
 from pegel.errors import PegelError
 from pegel_bench.load.access import of_librdkafka
 from pegel_bench.load.libraries.meter import CALL, WAIT, Meter, Tasks
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import LibraryLoad
 
 
 @contextmanager
-def _producer(spec: LoadSpec, meter: Meter, linger_ms: int) -> Iterator[Any]:
+def _producer(spec: LibraryLoad, meter: Meter, linger_ms: int) -> Iterator[Any]:
     """A producer that has already written something; idempotent with acks=all, like ours."""
     from confluent_kafka import Producer
 
@@ -37,7 +37,7 @@ def _producer(spec: LoadSpec, meter: Meter, linger_ms: int) -> Iterator[Any]:
     meter.end(spec.records)
 
 
-def _produce(spec: LoadSpec, meter: Meter) -> None:
+def _produce(spec: LibraryLoad, meter: Meter) -> None:
     topic = spec.topic
     with _producer(spec, meter, 5) as producer:
         for number, (key, value) in enumerate(meter.each(spec.records)):
@@ -46,7 +46,7 @@ def _produce(spec: LoadSpec, meter: Meter) -> None:
                 producer.poll(0)
 
 
-def _on_delivery(spec: LoadSpec, meter: Meter) -> None:
+def _on_delivery(spec: LibraryLoad, meter: Meter) -> None:
     topic, on_delivery = spec.topic, meter.on_delivery
     with _producer(spec, meter, 5) as producer:
         for number, (key, value) in enumerate(meter.each(spec.records)):
@@ -55,7 +55,7 @@ def _on_delivery(spec: LoadSpec, meter: Meter) -> None:
                 producer.poll(0)
 
 
-def _produce_and_flush(spec: LoadSpec, meter: Meter) -> None:
+def _produce_and_flush(spec: LibraryLoad, meter: Meter) -> None:
     topic = spec.topic
     with _producer(spec, meter, 0) as producer:
         for key, value in meter.each(spec.records):
@@ -64,7 +64,7 @@ def _produce_and_flush(spec: LoadSpec, meter: Meter) -> None:
 
 
 @contextmanager
-def _consumer(spec: LoadSpec) -> Iterator[Any]:
+def _consumer(spec: LibraryLoad) -> Iterator[Any]:
     from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
     consumer = Consumer(
@@ -88,7 +88,7 @@ def _consumer(spec: LoadSpec) -> Iterator[Any]:
         consumer.close()
 
 
-def _consume(spec: LoadSpec, meter: Meter) -> None:
+def _consume(spec: LibraryLoad, meter: Meter) -> None:
     with _consumer(spec) as consumer:
         seen = skipped = len(_some(consumer.consume(CALL, WAIT)))
         meter.begin()
@@ -97,7 +97,7 @@ def _consume(spec: LoadSpec, meter: Meter) -> None:
         meter.end(seen - skipped)
 
 
-def _poll(spec: LoadSpec, meter: Meter) -> None:
+def _poll(spec: LibraryLoad, meter: Meter) -> None:
     with _consumer(spec) as consumer:
         _some(consumer.poll(WAIT))
         meter.begin()

@@ -8,7 +8,7 @@ from itertools import cycle, islice
 
 from pegel_bench.demo.corpus import standard_library
 from pegel_bench.load.libraries.loop_lag import LoopLagMeter
-from pegel_bench.load.spec import LoadResult, LoadSpec
+from pegel_bench.load.spec import LibraryLoad, LoadResult
 
 # Records written or read by one call, if it takes many.
 CALL = 10_000
@@ -26,7 +26,7 @@ class Meter:
 
     standstill: LoopLagMeter | None = None
 
-    def __init__(self, spec: LoadSpec) -> None:
+    def __init__(self, spec: LibraryLoad) -> None:
         self.result = LoadResult()
         self.written = 0
         self.keys, self.values = columns(spec, CALL)
@@ -53,10 +53,10 @@ class Meter:
 
 
 # What a client library can do; the names are those of ``--doing``.
-Tasks = dict[str, Callable[[LoadSpec, Meter], None]]
+Tasks = dict[str, Callable[[LibraryLoad, Meter], None]]
 
 
-def columns(spec: LoadSpec, count: int) -> tuple[Sequence[bytes | None], Sequence[bytes]]:
+def columns(spec: LibraryLoad, count: int) -> tuple[Sequence[bytes | None], Sequence[bytes]]:
     """Keys and values: lines of the standard library with their files, or equal ones."""
     if not spec.lines:
         return [None] * count, [b"x" * spec.record_bytes] * count

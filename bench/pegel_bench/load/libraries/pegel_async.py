@@ -11,13 +11,13 @@ import pegel
 from pegel_bench.load.access import access
 from pegel_bench.load.libraries.loop_lag import LoopLagMeter
 from pegel_bench.load.libraries.meter import CALL, Meter, Tasks
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import LibraryLoad
 
-_Work = Callable[[LoadSpec, Meter], Coroutine[Any, Any, None]]
+_Work = Callable[[LibraryLoad, Meter], Coroutine[Any, Any, None]]
 
 
 @asynccontextmanager
-async def _producer(spec: LoadSpec, meter: Meter) -> AsyncIterator[pegel.AsyncProducer]:
+async def _producer(spec: LibraryLoad, meter: Meter) -> AsyncIterator[pegel.AsyncProducer]:
     """A producer that has already written something."""
     async with (
         pegel.AsyncClient(spec.bootstrap, **access()) as client,
@@ -31,27 +31,27 @@ async def _producer(spec: LoadSpec, meter: Meter) -> AsyncIterator[pegel.AsyncPr
         meter.end(spec.records)
 
 
-async def _send_many(spec: LoadSpec, meter: Meter) -> None:
+async def _send_many(spec: LibraryLoad, meter: Meter) -> None:
     keys, values = zip(*meter.each(spec.records), strict=True)
     async with _producer(spec, meter) as producer:
         await producer.send_many(spec.topic, values, keys=keys if spec.lines else None)
 
 
-async def _send_soon(spec: LoadSpec, meter: Meter) -> None:
+async def _send_soon(spec: LibraryLoad, meter: Meter) -> None:
     topic = spec.topic
     async with _producer(spec, meter) as producer:
         for key, value in meter.each(spec.records):
             await producer.send_soon(topic, value, key=key)
 
 
-async def _on_delivery(spec: LoadSpec, meter: Meter) -> None:
+async def _on_delivery(spec: LibraryLoad, meter: Meter) -> None:
     topic, on_delivery = spec.topic, meter.on_delivery
     async with _producer(spec, meter) as producer:
         for key, value in meter.each(spec.records):
             await producer.send_soon(topic, value, key=key, on_delivery=on_delivery)
 
 
-async def _send(spec: LoadSpec, meter: Meter) -> None:
+async def _send(spec: LibraryLoad, meter: Meter) -> None:
     topic = spec.topic
     async with _producer(spec, meter) as producer:
         for key, value in meter.each(spec.records):
@@ -59,17 +59,17 @@ async def _send(spec: LoadSpec, meter: Meter) -> None:
 
 
 @asynccontextmanager
-async def _consumer(spec: LoadSpec, **options: Any) -> AsyncIterator[pegel.AsyncConsumer]:
+async def _consumer(spec: LibraryLoad, **options: Any) -> AsyncIterator[pegel.AsyncConsumer]:
     async with (
         pegel.AsyncClient(spec.bootstrap, **access()) as client,
         client.consumer(
-            spec.topic, group=spec.group or None, offset_reset="earliest", **options
+            spec.topic, group=spec.group, offset_reset="earliest", **options
         ) as consumer,
     ):
         yield consumer
 
 
-async def _batches(spec: LoadSpec, meter: Meter) -> None:
+async def _batches(spec: LibraryLoad, meter: Meter) -> None:
     """Accesses the values as a column; batches are as large as those of the other clients."""
     async with _consumer(spec, max_records=CALL) as consumer:
         seen = len((await anext(consumer.batches())).values)
@@ -82,7 +82,7 @@ async def _batches(spec: LoadSpec, meter: Meter) -> None:
         meter.end(seen - skipped)
 
 
-async def _records(spec: LoadSpec, meter: Meter) -> None:
+async def _records(spec: LibraryLoad, meter: Meter) -> None:
     async with _consumer(spec) as consumer:
         await anext(consumer)
         meter.begin()
@@ -95,15 +95,15 @@ async def _records(spec: LoadSpec, meter: Meter) -> None:
         meter.end(spec.records - 1)
 
 
-def in_loop(work: _Work) -> Callable[[LoadSpec, Meter], None]:
+def in_loop(work: _Work) -> Callable[[LibraryLoad, Meter], None]:
     """A function that runs ``work`` in an event loop, the fastest that is installed."""
 
-    async def watched(spec: LoadSpec, meter: Meter) -> None:
-        if spec.doing != "send":  # its timer would cost more than the few records of that
+    async def watched(spec: LibraryLoad, meter: Meter) -> None:
+        if spec.method != "send":  # its timer would cost more than the few records of that
             meter.standstill = LoopLagMeter(asyncio.get_running_loop())
         await work(spec, meter)
 
-    def run(spec: LoadSpec, meter: Meter) -> None:
+    def run(spec: LibraryLoad, meter: Meter) -> None:
         try:
             import uvloop
         except ImportError:

@@ -9,11 +9,11 @@ from typing import Any
 import pegel
 from pegel_bench.load.access import access
 from pegel_bench.load.libraries.meter import CALL, Meter, Tasks
-from pegel_bench.load.spec import LoadSpec
+from pegel_bench.load.spec import LibraryLoad
 
 
 @contextmanager
-def _producer(spec: LoadSpec, meter: Meter) -> Iterator[pegel.Producer]:
+def _producer(spec: LibraryLoad, meter: Meter) -> Iterator[pegel.Producer]:
     """A producer that has already written something."""
     with pegel.Client(spec.bootstrap, **access()) as client, client.producer() as producer:
         producer.send_many(spec.topic, meter.values, keys=meter.keys)
@@ -24,27 +24,27 @@ def _producer(spec: LoadSpec, meter: Meter) -> Iterator[pegel.Producer]:
         meter.end(spec.records)
 
 
-def _send_many(spec: LoadSpec, meter: Meter) -> None:
+def _send_many(spec: LibraryLoad, meter: Meter) -> None:
     keys, values = zip(*meter.each(spec.records), strict=True)
     with _producer(spec, meter) as producer:
         producer.send_many(spec.topic, values, keys=keys if spec.lines else None)
 
 
-def _send_soon(spec: LoadSpec, meter: Meter) -> None:
+def _send_soon(spec: LibraryLoad, meter: Meter) -> None:
     topic = spec.topic
     with _producer(spec, meter) as producer:
         for key, value in meter.each(spec.records):
             producer.send_soon(topic, value, key=key)
 
 
-def _on_delivery(spec: LoadSpec, meter: Meter) -> None:
+def _on_delivery(spec: LibraryLoad, meter: Meter) -> None:
     topic, on_delivery = spec.topic, meter.on_delivery
     with _producer(spec, meter) as producer:
         for key, value in meter.each(spec.records):
             producer.send_soon(topic, value, key=key, on_delivery=on_delivery)
 
 
-def _send(spec: LoadSpec, meter: Meter) -> None:
+def _send(spec: LibraryLoad, meter: Meter) -> None:
     topic = spec.topic
     with _producer(spec, meter) as producer:
         for key, value in meter.each(spec.records):
@@ -52,17 +52,17 @@ def _send(spec: LoadSpec, meter: Meter) -> None:
 
 
 @contextmanager
-def _consumer(spec: LoadSpec, **options: Any) -> Iterator[pegel.Consumer]:
+def _consumer(spec: LibraryLoad, **options: Any) -> Iterator[pegel.Consumer]:
     with (
         pegel.Client(spec.bootstrap, **access()) as client,
         client.consumer(
-            spec.topic, group=spec.group or None, offset_reset="earliest", **options
+            spec.topic, group=spec.group, offset_reset="earliest", **options
         ) as consumer,
     ):
         yield consumer
 
 
-def _batches(spec: LoadSpec, meter: Meter) -> None:
+def _batches(spec: LibraryLoad, meter: Meter) -> None:
     """Accesses the values as a column; batches are as large as those of the other clients."""
     with _consumer(spec, max_records=CALL) as consumer:
         seen = len(next(consumer.batches()).values)
@@ -75,7 +75,7 @@ def _batches(spec: LoadSpec, meter: Meter) -> None:
         meter.end(seen - skipped)
 
 
-def _records(spec: LoadSpec, meter: Meter) -> None:
+def _records(spec: LibraryLoad, meter: Meter) -> None:
     with _consumer(spec) as consumer:
         next(consumer)
         meter.begin()
