@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import pytest
 
 if TYPE_CHECKING:
-    from pegel.testing.suite.home import ClusterSpec
     from pegel.testing.suite.kafka import Kafka
     from pegel.testing.suite.session import Session
+    from pegel.testing.suite.shared_cluster.home import ClusterSpec
     from pegel.testing.suite.stable.entrance import Entrance
 
 T = TypeVar("T")
@@ -115,8 +115,8 @@ def _session_or_reason(config: pytest.Config, owner: str) -> Session | str:
             return sessions[owner]
         _import_as_usual(config)
         from pegel.errors import PegelError
-        from pegel.testing.suite.home import ClusterSpec, SharedClusterError
         from pegel.testing.suite.session import Session
+        from pegel.testing.suite.shared_cluster.home import ClusterSpec, SharedClusterError
 
         try:
             sessions[owner] = Session(
@@ -241,7 +241,7 @@ def kafka_fault(request: pytest.FixtureRequest) -> str:
 def kafka(request: pytest.FixtureRequest, kafka_fault: str) -> Iterator[Kafka]:
     """Real brokers, on which this test sees only its own topics and groups."""
     if not kafka_fault:
-        with _view(request) as found:
+        with _fixture(request) as found:
             yield found
         return
     from pegel.testing.suite.matrix import cannot_strike, within
@@ -254,7 +254,7 @@ def kafka(request: pytest.FixtureRequest, kafka_fault: str) -> Iterator[Kafka]:
     seed = within(kafka_fault, _seed(request.config), known.get(run) or {})
     # Clients that the application keeps cannot move to another cluster.
     owner = "" if _ENTRANCE in request.config.stash else _owner(kafka_fault)
-    with _view(request, owner) as found:
+    with _fixture(request, owner) as found:
         found.arm(kafka_fault, seed)
         yield found
 
@@ -277,7 +277,7 @@ def _owner(fault: str) -> str:
 
 def _shared(request: pytest.FixtureRequest) -> Iterator[Kafka]:
     """Like ``kafka``, for fixtures of a wider scope that are shared by the tests within it."""
-    with _view(request) as found:
+    with _fixture(request) as found:
         yield found
 
 
@@ -288,7 +288,7 @@ session_kafka = pytest.fixture(scope="session")(_shared)
 
 
 @contextmanager
-def _view(request: pytest.FixtureRequest, owner: str = "") -> Iterator[Kafka]:
+def _fixture(request: pytest.FixtureRequest, owner: str = "") -> Iterator[Kafka]:
     session = _session(request.config, owner)
     from pegel.testing.suite.kafka import Kafka
 
@@ -319,7 +319,7 @@ def _show_warning(node: Any, text: str) -> None:
     )
 
 
-def _views(item: pytest.Item) -> list[Kafka]:
+def _fixtures_of(item: pytest.Item) -> list[Kafka]:
     """The ``kafka`` fixtures of the test, function scope first."""
     known: dict[str, Any] = getattr(item, "funcargs", {})
     if _SESSIONS not in item.config.stash:
@@ -342,7 +342,7 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, Any, None]:
     """Fail the test if a callback that inspects requests, in a separate thread, raised an error."""
     outcome = yield
-    errors = [error for view in _views(pyfuncitem) for error in view.taken_errors()]
+    errors = [error for fixture in _fixtures_of(pyfuncitem) for error in fixture.taken_errors()]
     if errors and outcome.excinfo is None:
         found = errors[0]
         if found.__traceback__ is None:  # the message already says everything
@@ -366,22 +366,22 @@ def pytest_runtest_makereport(
     asked = item.config.stash.setdefault(_ASKED, {})
     if fault == "calm" and report.failed:
         asked[_in_calm(item.nodeid, fault)] = None
-    if call.when != "call" or not (views := _views(item)):
+    if call.when != "call" or not (fixtures := _fixtures_of(item)):
         return
     if report.failed:
-        cause, story = views[0].story(call.excinfo.value if call.excinfo else None)
-        if len(set(views)) > 1:
+        cause, story = fixtures[0].story(call.excinfo.value if call.excinfo else None)
+        if len(set(fixtures)) > 1:
             story += "\nThis test has kafka fixtures of several scopes; each has its own topics."
-        if fault and views[0].missed:
+        if fault and fixtures[0].missed:
             cause = f"though the fault never struck: {cause}".removesuffix(": ")
         if fault:
-            story += f"\nAgain: pytest '{item.nodeid}' --kafka-seed={views[0].seed}"
+            story += f"\nAgain: pytest '{item.nodeid}' --kafka-seed={fixtures[0].seed}"
         report.user_properties.append((_CAUSE, cause))
         report.sections.append(("what happened in Kafka", story))
         return
     if report.passed and fault == "calm":
-        asked[_in_calm(item.nodeid, fault)] = views[0].view.asked
-    elif report.passed and fault and (why := views[0].missed):
+        asked[_in_calm(item.nodeid, fault)] = fixtures[0].proxy.asked
+    elif report.passed and fault and (why := fixtures[0].missed):
         report.outcome = "skipped"
         report.longrepr = (str(item.path), (item.location[1] or 0) + 1, f"Skipped: {why}")
 

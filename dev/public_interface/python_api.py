@@ -37,7 +37,8 @@ _PLUMBING = (
     "pegel.producer.batch:ProducerBatch",
     "pegel.producer.loan:",
     "pegel.protocol.schema:",
-    "pegel.testing.suite.plan:",
+    "pegel.testing.suite.messages.plan:",
+    "pegel.testing.suite.plan:",  # its place up to 0.6.0
     "pegel.testing.suite.programs:Programs",
 )
 # A class that is constructed from one of these is only ever constructed by Pegel.

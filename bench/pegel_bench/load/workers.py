@@ -25,9 +25,9 @@ from pegel.protocol.messages.share_fetch import ShareFetchRequest
 from pegel.protocol.record_batch import Record
 from pegel.protocol.schema import Message
 from pegel.testing.delivery import Place
-from pegel.testing.suite.events import Acquire, Event, Exchange, Log, Settle
-from pegel.testing.suite.jobs import Jobs
-from pegel.testing.suite.shares import told
+from pegel.testing.suite.messages.events import Acquire, Event, Exchange, Log, Settle
+from pegel.testing.suite.messages.shares import told
+from pegel.testing.suite.verdicts.jobs import Jobs
 from pegel.types import TopicPartition
 
 WORKERS = 3

@@ -10,8 +10,8 @@ from pegel.protocol.error_responses import refusal
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.schema import Message
 from pegel.testing.suite.argument_checks import checked
-from pegel.testing.suite.plan import RequestAction, Rule
-from pegel.testing.suite.responses import error_named
+from pegel.testing.suite.messages.plan import RequestAction, Rule
+from pegel.testing.suite.messages.responses import error_named
 
 
 @checked

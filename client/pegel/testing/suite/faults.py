@@ -22,17 +22,17 @@ from pegel.runtime.plurals import counted, span
 from pegel.testing.suite import real_time
 from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.control import Request
-from pegel.testing.suite.events import Occasion, OnNote
-from pegel.testing.suite.leaders import leader_of
-from pegel.testing.suite.members import coordinator_of, expel
-from pegel.testing.suite.names import Names
-from pegel.testing.suite.plan import RequestAction, RequestInTransit, Rule
+from pegel.testing.suite.messages.events import Occasion, OnNote
+from pegel.testing.suite.messages.names import Names
+from pegel.testing.suite.messages.plan import RequestAction, RequestInTransit, Rule
+from pegel.testing.suite.messages.responses import api_named, error_named
+from pegel.testing.suite.messages.shares import accepts
 from pegel.testing.suite.programs import Programs
-from pegel.testing.suite.proxy import Proxy
-from pegel.testing.suite.responses import api_named, error_named
-from pegel.testing.suite.retention import let_time_pass
+from pegel.testing.suite.proxy.proxy import Proxy
 from pegel.testing.suite.session import CALL_TIMEOUT, Session
-from pegel.testing.suite.shares import accepts
+from pegel.testing.suite.state.leaders import leader_of
+from pegel.testing.suite.state.members import coordinator_of, expel
+from pegel.testing.suite.state.retention import let_time_pass
 from pegel.types import TopicPartition
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
@@ -162,7 +162,7 @@ class Broker:
         stays_up: bool = False,
     ) -> Fault:
         faults = self._faults
-        node_id = faults.session.break_node(faults.view, action, self._find, more)
+        node_id = faults.session.break_node(faults.proxy, action, self._find, more)
         text = f"broker {node_id}{self._what} {how}"
         about = Occasion.BROKER_FAULT
         if not (faults.session.can_replace_brokers or stays_up):
@@ -170,7 +170,7 @@ class Broker:
             about = Occasion.IRREPLACEABLE_BROKER_FAULT
         return faults.begun(
             text,
-            lambda: faults.session.break_node(faults.view, healed_by, lambda: node_id, to_heal),
+            lambda: faults.session.break_node(faults.proxy, healed_by, lambda: node_id, to_heal),
             about,
         )
 
@@ -184,7 +184,7 @@ class Broker:
                 raise PegelError(
                     f"there is no broker {node_id}; the brokers are {', '.join(map(str, found))}"
                 )
-            link = faults.view.port_to((found[node_id].host, found[node_id].port)).link
+            link = faults.proxy.listener_for((found[node_id].host, found[node_id].port)).link
             setattr(link, setting, value)
             link.changed()
 
@@ -204,14 +204,15 @@ class Faults:
     def __init__(
         self,
         session: Session,
-        view: Proxy,
+        proxy: Proxy,
         names: Names,
         on_note: OnNote,
         on_restart: Callable[[str, bool], None],
     ) -> None:
         self.programs = Programs(on_restart, lambda: self.is_broken)
         self.session = session
-        self.view = view
+        self.proxy = proxy
+        self.view = proxy  # the name in earlier releases
         self.names = names
         self._on_note = on_note
         self.rules: list[Rule] = []  # all that were ever added
@@ -228,7 +229,7 @@ class Faults:
 
     def heal(self) -> None:
         """End all faults, and wait until each broker has caught up."""
-        self.session.heal(self.view)
+        self.session.heal(self.proxy)
         for fault in list(self._under_way):
             self._on_note(fault.text, False, Occasion.FAULT_OVER)
         self._under_way.clear()
@@ -297,7 +298,7 @@ class Faults:
 
     def has_read(self) -> bool:
         """Whether the tested code has received a record."""
-        return self.view.has_read
+        return self.proxy.has_read
 
     # -- brokers
 
@@ -445,9 +446,9 @@ class Faults:
         return self._rule(Rule(api_named(request), RequestAction.CONTROL, _ALWAYS, control=act))
 
     def _rule(self, rule: Rule) -> Fault:
-        self.session.call(self.view.plan.add, rule)
+        self.session.call(self.proxy.plan.add, rule)
         self.rules.append(rule)
-        return Fault(str(rule), lambda: self.session.call(self.view.plan.remove, rule))
+        return Fault(str(rule), lambda: self.session.call(self.proxy.plan.remove, rule))
 
     # -- groups and records
 

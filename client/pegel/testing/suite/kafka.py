@@ -15,28 +15,37 @@ from typing import Any, TypeVar
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import span
-from pegel.testing.suite import real_time, timeline
+from pegel.testing.suite import real_time
 from pegel.testing.suite.argument_checks import checked
-from pegel.testing.suite.contents import Contents, acknowledged_ends, committed_contents, logs
-from pegel.testing.suite.data import FILE_MAX, by_partition, records
-from pegel.testing.suite.deliveries import Deliveries
-from pegel.testing.suite.events import Assign, Exchange, Log, Note, Occasion, Place, Subject
 from pegel.testing.suite.faults import Faults
-from pegel.testing.suite.group_timeout import group_timeout
-from pegel.testing.suite.history import NOTED_BYTES_MAX, History
 from pegel.testing.suite.matrix import CALM, HURTS, told
-from pegel.testing.suite.names import Names
+from pegel.testing.suite.messages.events import (
+    Assign,
+    Exchange,
+    Log,
+    Note,
+    Occasion,
+    Place,
+    Subject,
+)
+from pegel.testing.suite.messages.names import Names
+from pegel.testing.suite.messages.plan import Rule
 from pegel.testing.suite.own_errors import is_own
-from pegel.testing.suite.plan import Rule
 from pegel.testing.suite.programs import Service
-from pegel.testing.suite.progress import NO_RECORDS, left_to
-from pegel.testing.suite.proxy import Proxy
-from pegel.testing.suite.queues import share_starts
+from pegel.testing.suite.proxy.proxy import Proxy
 from pegel.testing.suite.session import Session
 from pegel.testing.suite.settings import ClientSettings, User, UserLogin
-from pegel.testing.suite.snapshots import EMPTY, CachedState, State, new_names, take
 from pegel.testing.suite.stable.address import Fixture, StableAddress
 from pegel.testing.suite.stable.topics import Shape
+from pegel.testing.suite.state.contents import Contents, acknowledged_ends, committed_contents, logs
+from pegel.testing.suite.state.data import FILE_MAX, by_partition, records
+from pegel.testing.suite.state.group_timeout import group_timeout
+from pegel.testing.suite.state.progress import NO_RECORDS, left_to
+from pegel.testing.suite.state.queues import share_starts
+from pegel.testing.suite.state.snapshots import EMPTY, CachedState, State, new_names, take
+from pegel.testing.suite.verdicts import timeline
+from pegel.testing.suite.verdicts.deliveries import Deliveries
+from pegel.testing.suite.verdicts.history import NOTED_BYTES_MAX, History
 from pegel.types import ConsumerRecord
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
@@ -122,7 +131,7 @@ class Kafka(ClientSettings, Faults):
         self._reported_errors: list[str] = []  # errors that ended the test in place of its own
         names = new_names()
         self._history = History(names.prefix, real_time.monotonic(), int(time.time() * 1000))
-        view, bootstrap = session.begin(
+        proxy, bootstrap = session.begin(
             names,
             self._on_exchange,
             self._on_note,
@@ -130,13 +139,13 @@ class Kafka(ClientSettings, Faults):
             Fixture(self._on_anew, self._finish),
         )
         ClientSettings.__init__(self, bootstrap)
-        Faults.__init__(self, session, view, names, self._on_note, self._on_restart)
+        Faults.__init__(self, session, proxy, names, self._on_note, self._on_restart)
 
     @property
     def _stable(self) -> StableAddress | None:
         """The stable address, while it leads to this fixture."""
         stable = self.session.stable
-        return stable if stable is not None and stable.view is self.view else None
+        return stable if stable is not None and stable.proxy is self.proxy else None
 
     def topic(
         self,
@@ -187,7 +196,7 @@ class Kafka(ClientSettings, Faults):
             raise ValueError("a user has a name")
         who = UserLogin(name, password or secrets.token_hex(8))
         self._run(self.session.client.admin.set_user(self.names.prefix + name, who.password))
-        self.session.call(self.view.users.add, *who)
+        self.session.call(self.proxy.users.add, *who)
         return User(self.bootstrap, who)
 
     def run(self, program: Callable[..., T], *arguments: Any, restarts: int = 5) -> T:
@@ -287,8 +296,8 @@ class Kafka(ClientSettings, Faults):
 
     def _may_get_members(self, group: str) -> bool:
         """Whether the group is just starting, and nobody reads one of the test's inputs yet."""
-        read = {topic for peer in self.view.clients.peers for topic, _ in peer.fetched}
-        unread = self._inputs.difference(read, *(one.topics for one in self.view.clients.members))
+        read = {topic for peer in self.proxy.clients.peers for topic, _ in peer.fetched}
+        unread = self._inputs.difference(read, *(one.topics for one in self.proxy.clients.members))
         return bool(unread) and real_time.monotonic() < self._assigned_at(group) + _JOIN_SECONDS
 
     def _assigned_at(self, group: str) -> float:
@@ -311,11 +320,11 @@ class Kafka(ClientSettings, Faults):
 
     async def _left_to(self, group: str, *, look_inside: bool = False) -> str:
         client = self.session.client
-        return await left_to(client, self.view, self._history, group, look_inside=look_inside)
+        return await left_to(client, self.proxy, self._history, group, look_inside=look_inside)
 
     async def _finish(self) -> None:
         """Wait while kept groups make progress, so that their output stays in this fixture."""
-        groups = sorted({member.group for member in self.view.clients.lasting_members})
+        groups = sorted({member.group for member in self.proxy.clients.lasting_members})
         before: list[str] = []
         since = real_time.monotonic()
         with suppress(TimeoutError):
@@ -414,7 +423,9 @@ class Kafka(ClientSettings, Faults):
         """Read everything that is committed in the topic now, partition by partition."""
         found = self._run(self._read(topic))
         return [
-            dataclasses.replace(record, topic=topic, offset=record.offset - self.view.origin(place))
+            dataclasses.replace(
+                record, topic=topic, offset=record.offset - self.proxy.origin(place)
+            )
             for place, (_, records) in sorted(found.items())
             for record in records
         ]
@@ -478,28 +489,28 @@ class Kafka(ClientSettings, Faults):
     def _begin_anew(self, state: State, copy: Callable[[], Names]) -> None:
         """Switch to this state, and forget everything else. ``copy`` returns names that have it."""
         stable = self._stable
-        if stable is not None and self.session.is_kept(self.view):
+        if stable is not None and self.session.is_kept(self.proxy):
             self._run(stable.restore(state))
             return
         old, topics, names = Names(self.names.prefix), set(self._history.wanted), copy()
 
         def change() -> None:
-            self.view.rename(names.prefix)
+            self.proxy.rename(names.prefix)
             if stable is not None:
-                stable.follow(self.view)
-            self._on_anew(self.view, state)
+                stable.follow(self.proxy)
+            self._on_anew(self.proxy, state)
 
         self.session.call(change)
         self.session.background.discard(old, topics)
 
-    def _on_anew(self, view: Proxy, state: State) -> None:
+    def _on_anew(self, proxy: Proxy, state: State) -> None:
         committed = {
-            (group, place): view.origins.get(place, 0) + offset
+            (group, place): proxy.origins.get(place, 0) + offset
             for group, offsets in state.offsets.items()
             for place, offset in offsets.items()
         }
-        self._history = self._history.anew(view.names.prefix, state.topics, committed)
-        self._history.take_over(view.clients)
+        self._history = self._history.anew(proxy.names.prefix, state.topics, committed)
+        self._history.take_over(proxy.clients)
 
     @property
     def deliveries(self) -> Deliveries:
@@ -517,7 +528,7 @@ class Kafka(ClientSettings, Faults):
         deadline = real_time.monotonic() + _RETRY_SECONDS
         while True:
             found = Deliveries(*self._run(self._look()))
-            if not found.may_still_come(self.view.connected) or real_time.monotonic() > deadline:
+            if not found.may_still_come(self.proxy.connected) or real_time.monotonic() > deadline:
                 return found
             time.sleep(_DONE_INTERVAL)
 
@@ -544,12 +555,12 @@ class Kafka(ClientSettings, Faults):
     async def _look(self) -> tuple[History, dict[Place, Log]]:
         """The history and the logs, read in the thread that writes the history."""
         await self.session.drain()
-        await self.view.settle(_SETTLE_TIMEOUT)
+        await self.proxy.settle(_SETTLE_TIMEOUT)
         events = list(self._history.events)
         history = dataclasses.replace(
             self._history, events=events, wanted=set(self._history.wanted)
         )
-        history.origins = dict(self.view.origins)
+        history.origins = dict(self.proxy.origins)
         history.may_have_stranded = self.session.has_stranded_clients
         history.share_starts = await share_starts(
             self.session.client, self.names, history.queues - history.moved
@@ -558,14 +569,14 @@ class Kafka(ClientSettings, Faults):
 
     def close(self) -> None:
         """End the test; its clients can no longer connect."""
-        self.session.end(self.view, set(self._history.wanted))
+        self.session.end(self.proxy, set(self._history.wanted))
 
     def _on_exchange(self, exchange: Exchange) -> None:
         self._history.add(exchange)
 
     def _on_note(self, text: str, is_fault: bool, about: Subject = None) -> None:
         if is_fault:
-            self.view.clients.have_met_faults = True
+            self.proxy.clients.have_met_faults = True
         self._history.note(real_time.monotonic(), text, is_fault=is_fault, about=about)
 
     def _on_warning(self, text: str) -> None:

@@ -15,17 +15,17 @@ from pegel.errors import PegelError
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.timeouts import end_tasks
 from pegel.testing.suite import real_time
-from pegel.testing.suite.connection import Connection
-from pegel.testing.suite.events import Exchange, OnNote
-from pegel.testing.suite.home import ClusterSpec, Membership, join
-from pegel.testing.suite.logins import delete_users
-from pegel.testing.suite.names import Names
-from pegel.testing.suite.proxy import Proxy
-from pegel.testing.suite.queues import begin_with_the_first
-from pegel.testing.suite.snapshots import CachedState, new_names
+from pegel.testing.suite.messages.events import Exchange, OnNote
+from pegel.testing.suite.messages.names import Names
+from pegel.testing.suite.proxy.connection import Connection
+from pegel.testing.suite.proxy.logins import delete_users
+from pegel.testing.suite.proxy.proxy import Proxy
+from pegel.testing.suite.shared_cluster.home import ClusterSpec, Membership, join
 from pegel.testing.suite.stable.address import Fixture, StableAddress
 from pegel.testing.suite.stable.entrance import Entrance
-from pegel.testing.suite.values import delete_values
+from pegel.testing.suite.state.queues import begin_with_the_first
+from pegel.testing.suite.state.snapshots import CachedState, new_names
+from pegel.testing.suite.state.values import delete_values
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
 
@@ -83,7 +83,7 @@ class Session:
         self._cleaning: set[asyncio.Task[None]] = set()
         self._turn = threading.Lock()  # guards requests to the cluster server
         # Those of the running test, and of fixtures that several tests share.
-        self._views: set[Proxy] = set()
+        self._proxies: set[Proxy] = set()
         self._breakers: set[Proxy] = set()
         # Initial states of tests, by the function that prepared them.
         self.prepared: dict[Callable[..., object], CachedState] = {}
@@ -143,30 +143,30 @@ class Session:
         on_warning: Callable[[str], None],
         fixture: Fixture,
     ) -> tuple[Proxy, str]:
-        """Create a view for one test, and its bootstrap. Waits while another breaks the cluster."""
+        """Create a test's proxy and its bootstrap. Waits while another test breaks the cluster."""
         self.take_turn()
 
-        def open_view() -> tuple[Proxy, str]:
+        def open_proxy() -> tuple[Proxy, str]:
             prepare = partial(begin_with_the_first, self.client, names, on_warning)
-            view = Proxy(names, on_exchange, on_note, prepare, Connection)
-            doors = [view.door(host, port) for host, port in self._addresses]
-            return view, ",".join(write_address(*door) for door in doors)
+            proxy = Proxy(names, on_exchange, on_note, prepare, Connection)
+            listeners = [proxy.listener_address(host, port) for host, port in self._addresses]
+            return proxy, ",".join(write_address(*listener) for listener in listeners)
 
-        view, bootstrap = self.call(open_view)
+        proxy, bootstrap = self.call(open_proxy)
         with self._turn:
-            self._views.add(view)
+            self._proxies.add(proxy)
         if self.stable is not None:
             try:
-                self.run(self.stable.enter(view, fixture))
+                self.run(self.stable.enter(proxy, fixture))
             except Exception:
-                self.end(view, ())
+                self.end(proxy, ())
                 raise
-        return view, bootstrap
+        return proxy, bootstrap
 
     @property
     def is_shared(self) -> bool:
         """Whether a fixture with a wider scope than one test is using brokers."""
-        return bool(self._views)
+        return bool(self._proxies)
 
     def take_turn(self) -> None:
         """Between two tests, let those go first who are waiting to break the cluster."""
@@ -174,42 +174,44 @@ class Session:
             if self._membership is not None and not self._breakers:
                 self._membership.ask(do="use")
 
-    def end(self, view: Proxy, topics: Iterable[str]) -> None:
+    def end(self, proxy: Proxy, topics: Iterable[str]) -> None:
         """End a test: disconnect its clients, and delete its topics in the background."""
         try:
             if self.stable is not None:
-                if view in self._breakers and self.is_kept(view):
-                    self.heal(view)  # only a healthy cluster can be cleared
-                self.run(self.stable.leave(view))
+                if proxy in self._breakers and self.is_kept(proxy):
+                    self.heal(proxy)  # only a healthy cluster can be cleared
+                self.run(self.stable.leave(proxy))
         finally:
-            self._close_view(view)
-        if self.stable is None or self.stable.namespace.names.prefix != view.names.prefix:
-            self.background.discard(view.names, topics)
+            self._close_proxy(proxy)
+        if self.stable is None or self.stable.namespace.names.prefix != proxy.names.prefix:
+            self.background.discard(proxy.names, topics)
 
-    def is_kept(self, view: Proxy) -> bool:
+    def is_kept(self, proxy: Proxy) -> bool:
         """Whether the proxy's topics and groups have to outlast its fixture."""
         stable = self.stable
-        return stable is not None and stable.view is view and self.call(stable.namespace.is_needed)
+        return (
+            stable is not None and stable.proxy is proxy and self.call(stable.namespace.is_needed)
+        )
 
-    def _close_view(self, view: Proxy) -> None:
+    def _close_proxy(self, proxy: Proxy) -> None:
         async def close() -> None:
-            self.has_stranded_clients |= self.stable is None and bool(view.connected)
-            await view.close()
+            self.has_stranded_clients |= self.stable is None and bool(proxy.connected)
+            await proxy.close()
 
         self.run(close())
         with self._turn:  # a fault may still be in progress in another thread
-            self._views.discard(view)
-            broke = view in self._breakers
-            self._breakers.discard(view)
+            self._proxies.discard(proxy)
+            broke = proxy in self._breakers
+            self._breakers.discard(proxy)
             if self._membership is not None and not self._breakers:
-                if broke or not self._views:
+                if broke or not self._proxies:
                     self._membership.ask(do="end")
-                if broke and self._views:
+                if broke and self._proxies:
                     self._membership.ask(do="use")
 
-    def heal(self, view: Proxy) -> None:
+    def heal(self, proxy: Proxy) -> None:
         """End all faults, and wait until each broker has caught up."""
-        self.call(view.mend)
+        self.call(proxy.mend)
         with self._turn:
             if self._breakers and self._membership is not None:
                 self._membership.ask(do="heal", node=0, more=())
@@ -264,11 +266,11 @@ class Session:
             )
 
     def break_node(
-        self, view: Proxy, action: str, node_id: Callable[[], int], more: Sequence[object] = ()
+        self, proxy: Proxy, action: str, node_id: Callable[[], int], more: Sequence[object] = ()
     ) -> int:
         """Break a broker of the shared cluster, while no other test is using it; returns which.
 
-        ``view`` is that of the test: once it has ended, nothing is broken any more.
+        ``proxy`` is that of the test: once it has ended, nothing is broken any more.
 
         Raises:
             FaultUnavailableError: the test has ended.
@@ -277,11 +279,11 @@ class Session:
         self.need_own()
         assert self._membership is not None
         with self._turn:
-            if view not in self._views:
+            if proxy not in self._proxies:
                 raise FaultUnavailableError("the test that was to break a broker is over")
             if not self._breakers:
                 self._membership.ask(do="break")
-            self._breakers.add(view)
+            self._breakers.add(proxy)
             chosen = node_id()
             self._membership.ask(do=action, node=chosen, more=more)
             return chosen

@@ -71,9 +71,9 @@ from pegel.protocol.messages.txn_offset_commit import (
 )
 from pegel.protocol.record_batch import Record, encode_batch
 from pegel.protocol.schema import Message
-from pegel.testing.suite.deliveries import Deliveries
-from pegel.testing.suite.events import Exchange, Log, Place, Subject
-from pegel.testing.suite.history import History
+from pegel.testing.suite.messages.events import Exchange, Log, Place, Subject
+from pegel.testing.suite.verdicts.deliveries import Deliveries
+from pegel.testing.suite.verdicts.history import History
 from pegel.types import TopicPartition
 
 _PREFIX = "mine-"

@@ -13,7 +13,7 @@ from pegel.testing.suite.argument_checks import CHECKS
 from pegel.testing.suite.control import Request
 from pegel.testing.suite.faults import Broker, Faults
 from pegel.testing.suite.kafka import Kafka
-from pegel.testing.suite.responses import error_named
+from pegel.testing.suite.messages.responses import error_named
 from pegel.testing.suite.settings import ClientSettings
 
 NOBODY: Any = None  # what is refused never reaches the cluster

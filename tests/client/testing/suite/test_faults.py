@@ -8,8 +8,8 @@ import pytest
 from confluent_kafka import Producer
 
 import pegel
-from pegel.testing.suite.home import SharedClusterError
 from pegel.testing.suite.kafka import Kafka
+from pegel.testing.suite.shared_cluster.home import SharedClusterError
 
 pytestmark = pytest.mark.process
 

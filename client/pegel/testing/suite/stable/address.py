@@ -19,14 +19,14 @@ from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
 from pegel.runtime.free_ports import HOST
 from pegel.testing.suite import real_time
-from pegel.testing.suite.connection import Connection
-from pegel.testing.suite.leaders import brokers_agree
-from pegel.testing.suite.names import Names
-from pegel.testing.suite.proxy import Address, Proxy
-from pegel.testing.suite.snapshots import EMPTY, State, new_names, put_back, take
+from pegel.testing.suite.messages.names import Names
+from pegel.testing.suite.proxy.connection import Connection
+from pegel.testing.suite.proxy.proxy import Address, Proxy
 from pegel.testing.suite.stable.entrance import Entrance
 from pegel.testing.suite.stable.lingering import flush_producers
 from pegel.testing.suite.stable.namespace import Namespace
+from pegel.testing.suite.state.leaders import brokers_agree
+from pegel.testing.suite.state.snapshots import EMPTY, State, new_names, put_back, take
 
 # Producers count as drained after a pause that is well above their usual linger time of 5 ms.
 _QUIET_SECONDS, _DRAIN_SECONDS_MAX = 0.025, 1.0
@@ -64,7 +64,7 @@ class StableAddress:
         discard: Callable[[Names, Iterable[str]], None],
     ) -> None:
         self.warnings: deque[str] = deque()
-        self.view = self._outside = outside
+        self.proxy = self._outside = outside
         self._client = client
         self._discard = discard
         self._fixtures: dict[Proxy, Fixture] = {}
@@ -74,43 +74,43 @@ class StableAddress:
         self.follow(outside)
         self._listen(entrance.take(), brokers, None)
 
-    async def enter(self, view: Proxy, fixture: Fixture) -> None:
-        self._fixtures[view] = fixture
-        await self._lead_to(view, EMPTY)
+    async def enter(self, proxy: Proxy, fixture: Fixture) -> None:
+        self._fixtures[proxy] = fixture
+        await self._lead_to(proxy, EMPTY)
 
-    async def leave(self, view: Proxy) -> None:
+    async def leave(self, proxy: Proxy) -> None:
         """Call this before the proxy is closed."""
         try:
-            if view is self.view:
-                view.wind_down()
-                if view.lasting:
+            if proxy is self.proxy:
+                proxy.wind_down()
+                if proxy.lasting:
                     self._stuck = await asyncio.to_thread(flush_producers, self._stuck)
                 await self.finish()
         finally:
-            del self._fixtures[view]
-        if view is self.view:
+            del self._fixtures[proxy]
+        if proxy is self.proxy:
             self._outside.rename(new_names().prefix)
             await self._lead_to(self._outside, EMPTY)
 
     async def resume(self) -> None:
         """Return to the latest fixture of a wider scope, which a narrower one has displaced."""
-        if self._fixtures and self.view is self._outside:
-            view = next(reversed(self._fixtures))
-            names = Names(view.names.prefix)
-            await self._lead_to(view, None)
-            if view.names.prefix != names.prefix:
+        if self._fixtures and self.proxy is self._outside:
+            proxy = next(reversed(self._fixtures))
+            names = Names(proxy.names.prefix)
+            await self._lead_to(proxy, None)
+            if proxy.names.prefix != names.prefix:
                 self._discard(names, ())
 
     async def restore(self, state: State) -> None:
         """Replace the current fixture's data in place."""
         await self.finish()
-        await self._hand_over(self.view, state)
+        await self._hand_over(self.proxy, state)
 
     async def finish(self) -> None:
         """Give the lasting clients a moment to complete their work in the current fixture."""
         await self.drain()
-        if self.view in self._fixtures and self.namespace.clients.lasting_members:
-            await self._fixtures[self.view].finish()
+        if self.proxy in self._fixtures and self.namespace.clients.lasting_members:
+            await self._fixtures[self.proxy].finish()
             await self.drain()
 
     async def drain(self) -> None:
@@ -118,7 +118,7 @@ class StableAddress:
         deadline = real_time.monotonic() + _DRAIN_SECONDS_MAX
         while (since := real_time.monotonic()) < deadline:
             await asyncio.sleep(_QUIET_SECONDS)
-            if not any(one.has_produced_since(since) for one in self.view.lasting):
+            if not any(one.has_produced_since(since) for one in self.proxy.lasting):
                 return
 
     async def close(self) -> None:
@@ -127,7 +127,7 @@ class StableAddress:
         await self._outside.close()
         self._discard(self.namespace.names, ())
 
-    def door(self, port_set: int | None, host: str, port: int) -> Address:
+    def listener_address(self, port_set: int | None, host: str, port: int) -> Address:
         """Return the lasting address of a broker; opened on first use."""
         if (key := (port_set, (host, port))) not in self._ports:
             listener = socket.create_server((HOST, 0))
@@ -135,19 +135,19 @@ class StableAddress:
             self._listen(listener, [(host, port)], port_set)
         return HOST, self._ports[key]
 
-    async def _lead_to(self, view: Proxy, state: State | None) -> None:
+    async def _lead_to(self, proxy: Proxy, state: State | None) -> None:
         """Switch to a proxy that has this state; None if its state has to be read."""
-        previous = self.view
-        if view is not self._outside:
+        previous = self.proxy
+        if proxy is not self._outside:
             await self.finish()
             await self.namespace.adopt_topics()
         if not self.namespace.is_needed():
             if previous is self._outside:
                 self._discard(self.namespace.names, ())
-            self.follow(view)
+            self.follow(proxy)
             return
         if previous not in self._fixtures:
-            await self._hand_over(view, state or await take(self._client, view.names))
+            await self._hand_over(proxy, state or await take(self._client, proxy.names))
             return
         self._warn(
             "clients were kept while several kafka fixtures were active: they use the topics of "
@@ -155,39 +155,39 @@ class StableAddress:
         )
         names, displaced = new_names(), await self.namespace.take()
         await put_back(self._client, names, displaced)
-        await self._hand_over(view, EMPTY)
+        await self._hand_over(proxy, EMPTY)
         previous.rename(names.prefix)
         self._fixtures[previous].begin_anew(previous, displaced)
 
-    def follow(self, view: Proxy) -> None:
+    def follow(self, proxy: Proxy) -> None:
         """Lead to the data that the proxy has; no client knows the previous data."""
-        self.namespace: Namespace = Namespace(self._client, view, self._announce, self._warn)
-        self._attach(view)
+        self.namespace: Namespace = Namespace(self._client, proxy, self._announce, self._warn)
+        self._attach(proxy)
 
-    async def _hand_over(self, view: Proxy, state: State) -> None:
+    async def _hand_over(self, proxy: Proxy, state: State) -> None:
         """Clear the namespace while its clients wait, and give it to the proxy with this state."""
-        previous, namespace = self.view, self.namespace
+        previous, namespace = self.proxy, self.namespace
         async with previous.standing_still():
             try:
                 await namespace.clear()
             finally:
-                view.rename(namespace.names.prefix)
-                view.clients, view.origins = namespace.clients, namespace.topics.origins
-                self._attach(view)
-                if view in self._fixtures:
-                    self._fixtures[view].begin_anew(view, state)
+                proxy.rename(namespace.names.prefix)
+                proxy.clients, proxy.origins = namespace.clients, namespace.topics.origins
+                self._attach(proxy)
+                if proxy in self._fixtures:
+                    self._fixtures[proxy].begin_anew(proxy, state)
         await namespace.fill(state)
 
-    def _attach(self, view: Proxy) -> None:
-        previous, self.view = self.view, view
-        previous.keeper, view.keeper = None, self.namespace
-        view.ids |= previous.ids
-        self.namespace.is_in_test = view is not self._outside
+    def _attach(self, proxy: Proxy) -> None:
+        previous, self.proxy = self.proxy, proxy
+        previous.keeper, proxy.keeper = None, self.namespace
+        proxy.ids |= previous.ids
+        self.namespace.is_in_test = proxy is not self._outside
         for connection in previous.lasting:
-            connection.move_to(view)
+            connection.move_to(proxy)
 
     def _announce(self, topic: str) -> None:
-        self.view.do(self._reconnect_subscribers(topic))
+        self.proxy.do(self._reconnect_subscribers(topic))
 
     async def _reconnect_subscribers(self, topic: str) -> None:
         """Make kept members of classic groups see new partitions now, instead of in minutes.
@@ -204,7 +204,7 @@ class StableAddress:
             with suppress(PegelError):
                 await brokers_agree(self._client, self.namespace.names.prefix + topic)
             self.namespace.to_rebalance |= members
-            for connection in self.view.lasting:
+            for connection in self.proxy.lasting:
                 if any(connection.peer is member.peer for member in members):
                     connection.end()
 
@@ -213,7 +213,7 @@ class StableAddress:
 
         def connect() -> Connection:
             candidates.rotate()  # a client's next attempt avoids a broker that hangs
-            return Connection(self.view, list(candidates), self, port_set)
+            return Connection(self.proxy, list(candidates), self, port_set)
 
         loop = asyncio.get_running_loop()
         self._servers.append(loop.create_task(loop.create_server(connect, sock=listener)))

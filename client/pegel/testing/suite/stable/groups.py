@@ -16,10 +16,10 @@ from pegel.admin.types import ConfigSource
 from pegel.client import AsyncClient
 from pegel.errors import GroupNotEmptyError, GroupNotFoundError
 from pegel.protocol.api_keys import ApiKey
-from pegel.testing.suite.clients import Clients, Member
-from pegel.testing.suite.members import expel
-from pegel.testing.suite.names import Names
-from pegel.testing.suite.origins import Origins
+from pegel.testing.suite.messages.clients import Clients, Member
+from pegel.testing.suite.messages.names import Names
+from pegel.testing.suite.messages.origins import Origins
+from pegel.testing.suite.state.members import expel
 
 # Members hear of their removal with the next heartbeat, by default within 5 s.
 _REJOIN_SECONDS, _INTERVAL = 6.0, 0.02

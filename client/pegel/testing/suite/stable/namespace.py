@@ -12,23 +12,23 @@ from pegel.client import AsyncClient
 from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from pegel.testing.suite.clients import Member, Peer
-from pegel.testing.suite.contents import own_transactions, replicated, transactions_ended
-from pegel.testing.suite.leaders import newest_epochs
-from pegel.testing.suite.logins import delete_users
-from pegel.testing.suite.names import Names
-from pegel.testing.suite.origins import Origins
-from pegel.testing.suite.proxy import Proxy
-from pegel.testing.suite.snapshots import State, put_back, take
+from pegel.testing.suite.messages.clients import Member, Peer
+from pegel.testing.suite.messages.names import Names
+from pegel.testing.suite.messages.origins import Origins
+from pegel.testing.suite.messages.state_names import FENCING_LOCK
+from pegel.testing.suite.proxy.logins import delete_users
+from pegel.testing.suite.proxy.proxy import Proxy
 from pegel.testing.suite.stable.groups import Groups
 from pegel.testing.suite.stable.topics import Shape, Topics
-from pegel.testing.suite.state_names import FENCING_LOCK
-from pegel.testing.suite.values import delete_values
+from pegel.testing.suite.state.contents import own_transactions, replicated, transactions_ended
+from pegel.testing.suite.state.leaders import newest_epochs
+from pegel.testing.suite.state.snapshots import State, put_back, take
+from pegel.testing.suite.state.values import delete_values
 from pegel.types import TopicPartition
 
 
 class Namespace:
-    """Begins with the data of ``view``, and is a proxy's ``Keeper``. Methods raise PegelError.
+    """Begins with the data of ``proxy``, and is a proxy's ``Keeper``. Methods raise PegelError.
 
     Args:
         on_partitions: called with each topic that is new, or has another number of partitions.
@@ -38,16 +38,16 @@ class Namespace:
     def __init__(
         self,
         client: AsyncClient,
-        view: Proxy,
+        proxy: Proxy,
         on_partitions: Callable[[str], None],
         warn: Callable[[str], None],
     ) -> None:
-        self.names = Names(view.names.prefix)
-        self.clients = view.clients
-        self.topics = Topics(client, self.names.prefix, view.clients, view.origins, warn)
+        self.names = Names(proxy.names.prefix)
+        self.clients = proxy.clients
+        self.topics = Topics(client, self.names.prefix, proxy.clients, proxy.origins, warn)
         self.is_in_test = False
         self.to_rebalance: set[Member] = set()  # with their next heartbeat
-        self._groups = Groups(client, self.names.prefix, view.clients, view.origins)
+        self._groups = Groups(client, self.names.prefix, proxy.clients, proxy.origins)
         self._client = client
         self._on_partitions = on_partitions
         self._warn = warn

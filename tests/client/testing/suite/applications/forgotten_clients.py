@@ -54,7 +54,7 @@ def test_ends_while_a_write_is_under_way(kafka):
     kafka.delay("Produce", 200)
     left["slow"] = Producer(settings("slow"))
     left["slow"].produce("slow", b"late")
-    while not kafka.view.asked[ApiKey.PRODUCE]:
+    while not kafka.proxy.asked[ApiKey.PRODUCE]:
         left["slow"].poll(0.01)
 
 

@@ -85,7 +85,7 @@ def refreshing():
 def test_pegel_writes_after_a_refresh_without_its_topic(kafka, refreshing, value):
     if value == b"1":
         kafka.topic("orders")
-    while value == b"2" and kafka.view.asked[ApiKey.METADATA] < 3:
+    while value == b"2" and kafka.proxy.asked[ApiKey.METADATA] < 3:
         time.sleep(0.01)
     refreshing.send("orders", value)
     assert [record.value for record in kafka.read("orders")] == [value]

@@ -1,0 +1,1 @@
+"""What requests and responses mean, how they are translated, and which of them fail. Pure."""

@@ -1,0 +1,1 @@
+"""The proxy between one test's clients and the shared cluster."""

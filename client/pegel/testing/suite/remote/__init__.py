@@ -1,0 +1,1 @@
+"""The fixture for tests in other languages, over HTTP."""

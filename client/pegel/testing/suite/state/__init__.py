@@ -1,0 +1,1 @@
+"""Reads, awaits, saves and deletes what the cluster stores for one test."""
