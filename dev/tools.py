@@ -130,7 +130,7 @@ _CAMPAIGNS = {
     ),
     "aged": Tool(
         "kill brokers that have a long history (14 GB of disk space)",
-        "pegel_bench.aged --scale {SCALE:-1} {KAFKA:+--kafka}",
+        "dev.campaigns.aged --scale {SCALE:-1} {KAFKA:+--kafka}",
         needs=_FOR_MEASURING,
     ),
     "overload": Tool("overload brokers; no leader may move for slowness", "dev.campaigns.overload"),

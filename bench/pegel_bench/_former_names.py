@@ -1,6 +1,7 @@
 """The modules of earlier releases that have other names today; see ``pegel._aliases``."""
 
 MOVED = {
+    "pegel_bench.aged.waiting": "pegel_bench.waiting",
     "pegel_bench.chaos.copying": "pegel_bench.chaos.transactional_copy",
     "pegel_bench.chaos.promise": "pegel_bench.chaos.health_promise",
     "pegel_bench.chaos.sharing": "pegel_bench.chaos.share_group",

@@ -23,7 +23,7 @@ from dev.support.command import Interruptible
 from pegel.runtime.plurals import counted
 from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError, LocalCluster
-from pegel_bench.aged import waiting
+from pegel_bench import waiting
 from pegel_bench.processes import signals_held
 
 V = TypeVar("V")

@@ -8,6 +8,7 @@ from tests.repository.sources import ROOT
 FOLDER = ROOT / "dev" / "campaigns"
 NIGHTLY = TOOLS["test-campaigns"]
 RUN_BY_TESTS = {
+    "aged": "system/campaigns/test_aged.py",
     "bit_flips": "system/campaigns/test_bit_flips.py",
     "crash_points": "system/campaigns/test_crash_points.py",
     "exactly_once": "system/campaigns/test_exactly_once.py",

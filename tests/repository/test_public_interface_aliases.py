@@ -32,7 +32,13 @@ REMOVED = (
     "pegel_broker.log.segments.roll",
     "pegel_broker.log.stored_log",
     "pegel_broker.replication.leader.check_budget",
-    # One-off measurements, which are no longer installed.
+    # One-off measurements and tools for contributors, which are no longer installed.
+    "pegel_bench.aged.building",
+    "pegel_bench.aged.checks",
+    "pegel_bench.aged.gauges",
+    "pegel_bench.aged.history",
+    "pegel_bench.aged.report",
+    "pegel_bench.aged.trial",
     "pegel_bench.clients",
     "pegel_bench.etcd",
     "pegel_bench.healing",

@@ -1,1 +1,1 @@
-"""``make tool NAME=aged``: a cluster with a long history, tested under load and faults."""
+"""The former place of ``dev.campaigns.aged``, which is not installed."""

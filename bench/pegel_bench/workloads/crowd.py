@@ -9,10 +9,10 @@ from __future__ import annotations
 import statistics
 import time
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import replace
 from typing import Any
 
-from pegel.errors import PegelError
 from pegel.testing import LocalCluster
 from pegel_bench.bench import Bench, to_row
 from pegel_bench.fleet import run_workers, settle
@@ -22,6 +22,7 @@ from pegel_bench.processes import resident_mb, total_cpu_seconds
 from pegel_bench.quiet import NOTE, Quiet
 from pegel_bench.result import Row
 from pegel_bench.targets import Target, check_own
+from pegel_bench.waiting import until
 from pegel_bench.workloads.consume import write_to_each
 from pegel_bench.workloads.failover import Failure, await_replicas
 
@@ -247,14 +248,6 @@ def _seconds_back(target: Target, topic: str, count: int) -> float:
     cluster.kill_all()
     began = time.monotonic()
     cluster.restart(*cluster.nodes)
-    client = BlockingClient(target.bootstrap, timeout=60.0)
-    while True:
-        try:
-            client.leaders(topic, count, _TIMEOUT)
-            break
-        except PegelError:
-            if time.monotonic() - began > _TIMEOUT:
-                raise
-            time.sleep(0.05)
-    client.close()
+    with closing(BlockingClient(target.bootstrap, timeout=60.0)) as client:
+        until(lambda: client.leaders(topic, count, _TIMEOUT), "each partition has a leader", 0.05)
     return time.monotonic() - began

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import socket
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack
@@ -80,7 +79,7 @@ def _idle(
         elif kind == "connections":
             for address in parse_bootstrap(target.bootstrap):
                 for _ in range(count):
-                    stack.enter_context(_open(address))
+                    stack.enter_context(connect(address))
         elif kind == "transactional ids":
             started = time.monotonic()
             make_identities(target, count)
@@ -120,10 +119,6 @@ def _ready_seconds(bench: Bench, target: Target, number: int) -> float:
         return cluster.ready_seconds
     finally:
         cluster.stop()
-
-
-def _open(address: tuple[str, int]) -> socket.socket:
-    return connect(address)
 
 
 def _measure(bench: Bench, target: Target, seconds: float) -> dict[str, float]:

@@ -22,12 +22,12 @@ from pegel.protocol.messages.produce import (
 from pegel.protocol.record_batch.batch import iter_batches, read_header, write_header
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.testing import LocalCluster
-from pegel_bench.aged.waiting import until
 from pegel_bench.load.access import receive_frame
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.values import json_values
 from pegel_bench.load.wire import CLIENT_ID, PRODUCE_VERSION
 from pegel_bench.targets import Target, administer
+from pegel_bench.waiting import until
 
 LEADER, FOLLOWER = 1, 2
 TIMEOUT = 120.0

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 
 import pegel
+from dev.campaigns.aged import history as names
+from dev.campaigns.aged.history import History
 from pegel.admin.events import BROKER_FENCED, BROKER_REGISTERED, ClusterEvent
 from pegel.errors import broker_error
 from pegel.protocol.messages.offset_fetch import (
@@ -14,8 +16,6 @@ from pegel.protocol.messages.offset_fetch import (
 )
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
-from pegel_bench.aged import history as names
-from pegel_bench.aged.history import History
 from pegel_bench.load.blocking_client import BlockingClient
 
 _READ_WAIT = 60.0

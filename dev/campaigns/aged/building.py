@@ -14,15 +14,15 @@ from pathlib import Path
 import crc32c
 
 import pegel
+from dev.campaigns.aged import history as names
+from dev.campaigns.aged.history import Batch, History
 from pegel.protocol.partitioning import partition_for
 from pegel.protocol.record_batch.batch import read_header
 from pegel.testing import LocalCluster
-from pegel_bench.aged import history as names
-from pegel_bench.aged.history import Batch, History
-from pegel_bench.aged.waiting import until
 from pegel_bench.chaos.transactional_copy import TransactionalCopy
 from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load.blocking_client import BlockingClient
+from pegel_bench.waiting import until
 
 Cluster = LocalCluster | KafkaCluster
 # A topic without a history, and with the transactions and groups of `pegel chaos`.

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from rich.console import Console
 from rich.text import Text
 
-from pegel_bench.aged.trial import ALL_KILLED, COORDINATOR_KILLED, LEADER_KILLED, Result
+from dev.campaigns.aged.trial import ALL_KILLED, COORDINATOR_KILLED, LEADER_KILLED, Result
 from pegel_tools.cli.tables import show_table
 
 PEGEL, KAFKA = "Pegel", "Apache Kafka"

@@ -10,20 +10,20 @@ from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
 
 import pegel
+from dev.campaigns.aged import checks
+from dev.campaigns.aged import history as names
+from dev.campaigns.aged.building import YOUNG, YOUNG_PARTITIONS, Built, Cluster
+from dev.campaigns.aged.gauges import ClientGauge, CompactionGauge, NodeGauge, Reads, reads_of
+from dev.campaigns.aged.history import History
 from pegel.admin.events import ClusterEvent
 from pegel.admin.types import ConfigResourceType
 from pegel.config import parse_bootstrap
 from pegel.testing import LocalCluster
-from pegel_bench.aged import checks
-from pegel_bench.aged import history as names
-from pegel_bench.aged.building import YOUNG, YOUNG_PARTITIONS, Built, Cluster
-from pegel_bench.aged.gauges import ClientGauge, CompactionGauge, NodeGauge, Reads, reads_of
-from pegel_bench.aged.history import History
-from pegel_bench.aged.waiting import until
 from pegel_bench.chaos.campaign import ACKNOWLEDGED_BEFORE
 from pegel_bench.chaos.load import Load
 from pegel_bench.chaos.transactional_copy import TransactionalCopy
 from pegel_bench.load.blocking_client import BlockingClient
+from pegel_bench.waiting import until
 
 LEADER_KILLED, COORDINATOR_KILLED, ALL_KILLED = "leader killed", "coordinator killed", "all killed"
 # The default of log.cleaner.dedupe.buffer.size.

@@ -10,14 +10,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from dev.campaigns.aged.building import Cluster
 from pegel.config import parse_bootstrap
 from pegel.errors import PegelError
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
-from pegel_bench.aged.building import Cluster
-from pegel_bench.aged.waiting import TIMEOUT
 from pegel_bench.chaos.load import Load
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.processes import resident_mb
+from pegel_bench.waiting import TIMEOUT
 
 _PROBE_PAUSE = 0.02
 _LOOK_PAUSE = 0.1

@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
+import runpy
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from dev.campaigns.aged import history as names
+from dev.campaigns.aged.checks import check_fencing
+from dev.campaigns.aged.gauges import CompactionGauge, Reads
+from dev.campaigns.aged.history import History
+from dev.campaigns.aged.report import failures
+from dev.campaigns.aged.trial import ALL_KILLED, LEADER_KILLED, Result, Step
 from dev.support.processes import PATIENT
 from pegel.admin.events import BROKER_FENCED, BROKER_REGISTERED, ClusterEvent
 from pegel.protocol.partitioning import partition_for
 from pegel.protocol.record_batch.batch import check_batch, read_header
 from pegel.protocol.record_batch.decode import decode_batch
-from pegel_bench.aged import history as names
-from pegel_bench.aged.checks import check_fencing
-from pegel_bench.aged.gauges import CompactionGauge, Reads
-from pegel_bench.aged.history import History
-from pegel_bench.aged.report import failures
-from pegel_bench.aged.trial import ALL_KILLED, LEADER_KILLED, Result, Step
-from pegel_bench.aged.waiting import until
+from pegel_bench.waiting import until
 
 TINY = History(0.0002, now_ms=1_700_000_000_000)
 
@@ -86,8 +87,13 @@ def test_a_segment_that_compaction_renames_is_counted_once(tmp_path: Path) -> No
 @pytest.mark.linux("reads /proc")
 def test_a_small_aged_cluster_loses_nothing_and_reads_little() -> None:
     settings = PATIENT | {"log.cleaner.backoff.ms": "1000"}
-    command = [sys.executable, "-m", "pegel_bench.aged", "--scale", "0.03"]
+    command = [sys.executable, "-m", "dev.campaigns.aged", "--scale", "0.03"]
     command += [f"--set={key}={value}" for key, value in settings.items()]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     assert "nothing lost" in done.stdout
+
+
+def test_the_former_command_names_the_new_one():
+    with pytest.raises(SystemExit, match=r"python -m dev\.campaigns\.aged"):
+        runpy.run_module("pegel_bench.aged", run_name="__main__")

@@ -1,0 +1,1 @@
+"""``make tool NAME=aged``: a cluster with a long history, tested under load and faults."""
