@@ -33,7 +33,8 @@ class Row:
         curve: points (percentile, milliseconds) of the latencies.
         events: moments of a timeline: (milliseconds, text).
         unacknowledged: records that the load could not write despite retries.
-        ok: there are none of these, and every acknowledged record was in the log.
+        ok: there are none of these, and every acknowledged record was in the log, except for those
+            that acks=0 and acks=1 lose when the bench makes their leader fail.
         costs: measured in the first round, if requested.
     """
 
@@ -91,7 +92,7 @@ class Row:
                 "failed, refused them, or throttled the producer; acks=0 has no responses, so use "
                 "--acks 1 to see the reason"
             )
-        if self.has_losses:
+        if self.has_losses and not self.ok:
             lost, doubled = self.figures.get("lost", 0), self.figures.get("doubled", 0)
             records = "records" if self.mode == "0" else "acknowledged records"
             found.append(f"{lost:,.0f} {records} lost, {doubled:,.0f} doubled")

@@ -16,6 +16,7 @@ from pegel_bench.result import HIGHEST_RATE, Report, Row, figure_summary
 _CHECKED = {
     "all there": ("good", "all records found"),
     "LOST": ("bad", "records lost"),
+    "expected loss": ("dim", "records lost, as expected"),
     "FAILED": ("bad", "failed"),
     "interrupted": ("dim", "interrupted"),
     "-": ("dim", "not fully checked"),

@@ -84,6 +84,8 @@ def _verdict(report: Report, failures: Sequence[str]) -> Iterator[str]:
         parts.append(
             '<span class="bad">The run was interrupted, so the figures are partial.</span>'
         )
+    elif report.ok and any(row.has_losses for row in rows):
+        parts.append("Records were lost only with ack modes that allow such losses.")
     elif rows and report.ok and all(row.verified for row in rows):
         parts.append('<span class="good">Every acknowledged record was found in the log.</span>')
     elif report.ok:

@@ -33,7 +33,7 @@ def result_readings(rows: Sequence[Row], started_at: float) -> Iterator[Reading]
 
 
 def _verdict(rows: Sequence[Row]) -> int:
-    if not all(row.ok for row in rows):
+    if any(row.has_losses or not row.ok for row in rows):
         return FAILED
     is_checked = rows and all(row.verified and not row.interrupted for row in rows)
     return ALL_THERE if is_checked else UNCHECKED

@@ -96,6 +96,8 @@ class Screen:
             parts.append("interrupted")
         if row.unacknowledged:
             parts.append(f"[bold red]{row.unacknowledged:,} records were never acknowledged[/]")
+        elif row.has_losses and row.ok:
+            parts.append(f"{f['lost']:,.0f} records lost, as expected")
         elif row.has_losses:
             parts.append("[bold red]records are missing from the log, or duplicated[/]")
         elif not row.ok:

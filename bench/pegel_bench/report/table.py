@@ -56,6 +56,8 @@ def checked(group: Sequence[Row]) -> str:
         return "LOST" if any(row.has_losses for row in group) else "FAILED"
     if any(row.interrupted for row in group):
         return "interrupted"
+    if any(row.has_losses for row in group):
+        return "expected loss"
     return "all there" if all(row.verified for row in group) else "-"
 
 

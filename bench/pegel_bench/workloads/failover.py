@@ -98,7 +98,8 @@ def _once(
     for driver, result in zip(drivers, results, strict=True):
         case = {"how": how, "leader": whom, "client": _NAMES[driver]}
         row = to_row(result, target, case, "failover", number)
-        if result.lost and spec.client_acks != "all":
+        if result.lost and failure.at and spec.client_acks != "all":
+            row.ok = not result.doubled
             row.notes.append(f"with acks={spec.acks}, such losses are expected; acks=all has none")
         row.client = driver
         if failure.at:
