@@ -217,13 +217,14 @@ class Bench:
             space.expect_only(allowed, self.replication)
         return budget.fitted(spec, allowed, self.processes)
 
-    def shrink_megabytes(self, spec: WriteLoad) -> None:
+    def shrink_megabytes(self, spec: WriteLoad, megabytes: float) -> float:
         """Reduce the default of ``--megabytes`` to a size that fits the budget of every target."""
         least = min(space.usual(self.replication) for space in self.space.values())
         fitting = max(1.0, budget.fillable_bytes(spec, least) // 1e6)
-        if fitting < self.setup["megabytes"]:
-            self.setup["megabytes"] = self.report.setup["megabytes"] = fitting
+        if fitting < megabytes:
+            self.report.setup["megabytes"] = fitting
             self.watcher.say(f"to stay within the budget, --megabytes is {fitting:g}")
+        return min(fitting, megabytes)
 
     def load(self, target: Target, spec: Load, text: str, *, measured: bool = True) -> LoadResult:
         """Run one load, showing its progress. Raises PegelError."""
@@ -271,6 +272,8 @@ class Bench:
             # An existing cluster may be in use, so it gets no more than the user's rate.
             rate = spec.rate if target.cluster is None else 0.0
             spec = replace(spec, topic=name, verify=False, warm_up=0.0, rate=rate)
+            if isinstance(spec, ProduceLoad):  # the raw client, for a time, without consumers
+                spec = replace(ProduceLoad.like(spec), records=0, in_flight=spec.in_flight or 5)
             if isinstance(target.cluster, KafkaCluster):
                 self._warm_jvms(target, spec)
             spec.seconds = self.setup["first_warm_up"]

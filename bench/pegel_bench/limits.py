@@ -22,10 +22,11 @@ class Limits:
         rows = [row for row in report.rows if row.target == first and row.workload != RATE_STEPS]
         # `pegel bench` measures latency at a low rate, which says nothing about throughput.
         has_throughput = any(row.workload == "throughput" for row in rows)
+        has_latency = any(row.workload != "throughput" for row in rows)
         goals = []
         for row in {row.key: row for row in rows}.values():
             bounds = []
-            if row.workload != "throughput":
+            if row.workload != "throughput" or not (has_latency or row.mode == "0"):
                 bounds.append((_p99(row), self.max_p99_ms, True))
             if row.workload == "throughput" or not has_throughput:
                 bounds.append(("mb_per_s", self.min_mb_per_s, False))

@@ -1,4 +1,4 @@
-"""Options shared by all subcommands, and their checks."""
+"""Parses and checks the values of options."""
 
 from __future__ import annotations
 
@@ -7,17 +7,15 @@ import re
 from collections.abc import Callable, Mapping
 from importlib.util import find_spec
 from itertools import permutations
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 from click.core import ParameterSource
 
 from pegel.runtime.parsing.ack_modes import parse_acks
-from pegel_tools.cli.login import login_options, with_options
-from pegel_tools.cli.options import tls_options
-from pegel_tools.cli.value_types import SECONDS, Number, WholeNumber
+from pegel_tools.cli.value_types import Number
 
-F = TypeVar("F", bound=Callable[..., object])
+ACKS = ("0", "1", "all")
 DRIVERS = ("raw", "pegel", "librdkafka")
 METRICS_PORT = 9310  # where Pegel's configuration of Prometheus looks for a benchmark
 LIMIT_MISSED = 3  # exit code; 1 means that records were lost, and 2 a wrong option
@@ -43,8 +41,17 @@ class OutputFile(click.Path):
         return path
 
 
-class _Megabytes(Number):
-    name = "number of megabytes"
+class Amount(Number):
+    """A number, which may end with the unit that the option's name has."""
+
+    def __init__(self, unit: str, **limits: Any) -> None:
+        super().__init__(**limits)
+        self.name, self._unit = f"number of {unit}", unit.lower()
+
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> float:
+        return super().convert(str(value).lower().strip().removesuffix(self._unit), param, ctx)
 
 
 # Before Click 8.4, ParamType takes no type argument.
@@ -82,178 +89,6 @@ def write_results(path: str, write: Callable[[str], object]) -> bool:
         click.echo(f"pegel: {path} cannot be written: {error.strerror or error}", err=True)
         return False
     return True
-
-
-_COMMON = [
-    click.option(
-        "-b",
-        "--bootstrap",
-        envvar="PEGEL_BOOTSTRAP",
-        metavar="HOST:PORT,…",
-        help="Measure this cluster, Pegel or Kafka. Also from PEGEL_BOOTSTRAP. "
-        "[default: start one]",
-    ),
-    click.option(
-        "--budget",
-        type=_Megabytes(min=0.1),
-        metavar="MB",
-        help="Limit for the data of one measurement, before replication. The bench never takes "
-        "more than half of the free disk space.  "
-        "[default: a quarter of that space, divided by the replicas]",
-    ),
-    click.option(
-        "--compare",
-        multiple=True,
-        metavar="kafka|NAME=HOST:PORT",
-        help="Alternate with this cluster (A B B A …). kafka starts Apache Kafka here, "
-        "which needs java and mvn. May be repeated.",
-    ),
-    click.option(
-        "--brokers",
-        type=click.IntRange(1, 99),
-        default=3,
-        show_default=True,
-        help="Number of brokers of each cluster started here.",
-    ),
-    click.option(
-        "--replication",
-        type=click.IntRange(1, 99),
-        help="Replicas per partition.  [default: 3, or the number of brokers if less]",
-    ),
-    click.option(
-        "--min-insync",
-        type=click.IntRange(1, 99),
-        help="min.insync.replicas of the topics.  [default: 2, or 1 with one replica]",
-    ),
-    click.option(
-        "--sync",
-        is_flag=True,
-        help="Sync each write to disk (flush.messages=1), and show the disk's flush time if the "
-        "brokers are started here.",
-    ),
-    click.option(
-        "--topic-config",
-        multiple=True,
-        metavar="KEY=VALUE",
-        help="Setting of the topics, such as segment.bytes=10000000.",
-    ),
-    click.option(
-        "--set",
-        "settings",
-        multiple=True,
-        metavar="KEY=VALUE",
-        help="Setting of Pegel brokers started here.",
-    ),
-    click.option(
-        "--kafka-set",
-        "kafka_settings",
-        multiple=True,
-        metavar="KEY=VALUE",
-        help="Setting of Apache Kafka brokers started here.",
-    ),
-    click.option("--kafka-heap", default="1g", show_default=True, help="Heap of each JVM."),
-    click.option(
-        "--rounds",
-        type=click.IntRange(1, 1000),
-        default=None,
-        help="Number of rounds.  [default: 1; 3 with --compare]",
-    ),
-    click.option("--seed", type=int, default=0, show_default=True, help="Seed of record values."),
-    click.option("--json", "as_json", is_flag=True, help="Print one JSON document, not a table."),
-    click.option(
-        "--costs",
-        is_flag=True,
-        help="Afterwards, repeat the load under perf and strace, if installed, to show the "
-        "CPU time and the system calls of the brokers started here.",
-    ),
-    click.option(
-        "--csv",
-        "csv_file",
-        type=OutputFile(),
-        metavar="FILE",
-        help="Write one line per measurement.",
-    ),
-    click.option(
-        "--html", "html_file", type=OutputFile(), metavar="FILE", help="Write a page with plots."
-    ),
-    click.option(
-        "--prometheus",
-        type=click.IntRange(0, 65535),
-        metavar="PORT",
-        help="Serve the benchmark's metrics on this port while it runs (0 picks one).  "
-        f"[default: {METRICS_PORT}, if it is free]",
-    ),
-    click.option(
-        "--timeout",
-        type=SECONDS,
-        default=10.0,
-        show_default=True,
-        metavar="SECONDS",
-        help="Maximum time to wait for the cluster.",
-    ),
-]
-
-
-def common(function: F) -> F:
-    """Adds the options of every subcommand, as one keyword argument ``shared``."""
-    function = tls_options(login_options(function))
-    for option in reversed(_COMMON):
-        function = option(function)
-    return function
-
-
-def load_options(
-    *, record_bytes: int, seconds: float = 3.0, sizes: bool = False
-) -> Callable[[F], F]:
-    """Options of subcommands that generate load. ``sizes``: --record-bytes takes a list."""
-    size = WholeNumber(1, 16_000_000)
-    options = [
-        click.option(
-            "--seconds",
-            type=Number(min=0.1),
-            default=seconds,
-            show_default=True,
-            help="Length of each measurement.",
-        ),
-        click.option(
-            "--warm-up",
-            type=Number(min=0.0),
-            default=1.0,
-            show_default=True,
-            help="Seconds of load before each measurement, not counted.",
-        ),
-        click.option(
-            "--first-warm-up",
-            type=Number(min=0.0),
-            default=None,
-            help="Seconds of load before the first measurement of each cluster "
-            "(Apache Kafka's JVMs go on until their rate stops rising).  "
-            "[default: 0; 8 with --compare]",
-        ),
-        click.option(
-            "--processes",
-            type=click.IntRange(1, 64),
-            default=1,
-            show_default=True,
-            help="Number of processes that generate load, if one core is not enough.",
-        ),
-        click.option(
-            "--record-bytes",
-            type=ListOf(size) if sizes else size,
-            default=record_bytes,
-            show_default=True,
-            metavar="N,…" if sizes else None,
-            help="Size of each value" + ("; a list compares several sizes." if sizes else "."),
-        ),
-        click.option(
-            "--compression",
-            type=click.Choice(["none", "gzip", "snappy", "lz4", "zstd"]),
-            default="none",
-            show_default=True,
-        ),
-    ]
-
-    return lambda function: with_options(function, *options)
 
 
 def numbers(text: str, hint: str, *, least: int = 1) -> list[int]:
@@ -318,16 +153,6 @@ def check_drivers(
         )
 
 
-def client_set(function: F) -> F:
-    """``--client-set``, for the workloads that librdkafka supports."""
-    return click.option(
-        "--client-set",
-        multiple=True,
-        metavar="KEY=VALUE",
-        help="Setting of librdkafka, such as fetch.queue.backoff.ms=10; may be repeated.",
-    )(function)
-
-
 def given(name: str) -> bool:
     """Whether the user set this parameter, on the command line or through the environment."""
     source = click.get_current_context().get_parameter_source(name)
@@ -337,13 +162,6 @@ def given(name: str) -> bool:
 def typed(name: str) -> bool:
     """Whether the user set this parameter on the command line."""
     return click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE
-
-
-def allow(shared: dict[str, Any], settings: Mapping[str, str]) -> None:
-    """Let brokers that are started here have these settings, unless the user chose others."""
-    texts = tuple(f"{key}={value}" for key, value in settings.items())
-    for name in ("settings", "kafka_settings"):
-        shared[name] = (*texts, *shared[name])
 
 
 def bootstrap_source() -> str:
@@ -374,32 +192,10 @@ def check_files() -> None:
             )
 
 
-def check_shared(shared: dict[str, Any]) -> None:
-    """Raises click.UsageError: an option would be silently ignored."""
-    for name in ("tls_ca", "tls_certificate", "tls_key"):
-        if typed(name) and shared["bootstrap"] is None:
-            option = f"--{name.replace('_', '-')}"
-            raise click.UsageError(
-                f"{option} is for existing clusters (--bootstrap); use --tls here"
-            )
-    if (typed("login_user") or typed("token_file")) and shared["bootstrap"] is None:
-        raise click.UsageError(
-            "a user is only needed for existing clusters (--bootstrap): brokers that are started "
-            "here do not use authentication"
+def check_processes(processes: int, partitions: int) -> None:
+    if processes > partitions:
+        raise click.BadParameter(
+            f"each load generator has partitions of its own: {processes} of them need as many "
+            f"partitions, not {partitions}",
+            param_hint="--processes",
         )
-    if shared["bootstrap"] is not None:
-        for name, option in (("brokers", "--brokers"), ("settings", "--set")):
-            of_kafka = name == "brokers" and "kafka" in shared["compare"]
-            if given(name) and not of_kafka:
-                raise click.UsageError(
-                    f"{option} is for brokers that are started here, but {bootstrap_source()} "
-                    f"names an existing cluster: leave {option} out, or {how_to_start_own()}"
-                )
-    if "kafka" not in shared["compare"]:
-        for name, option in (("kafka_settings", "--kafka-set"), ("kafka_heap", "--kafka-heap")):
-            if given(name):
-                raise click.UsageError(f"{option} needs --compare kafka")
-        if shared["costs"] and shared["bootstrap"] is not None:
-            raise click.UsageError(
-                f"--costs needs brokers that are started here: {how_to_start_own()}"
-            )

@@ -34,6 +34,10 @@ _STARTS_NODES = "dev.support.node."
 _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
 # Tests that expect a result which has been changed on purpose since, each with the reason.
 OUTDATED: dict[str, str] = {
+    "tests/bench/test_default_command.py"
+    "::test_an_option_of_other_commands_is_answered_with_their_names": (
+        "it expects `pegel bench` to refuse --acks, which that command now takes"
+    ),
     "tests/dev/test_tools.py::test_a_tool_that_is_also_a_target_is_run_with_its_arguments": (
         "it runs the release's Makefile, which needs the release's own kernel.c"
     ),

@@ -52,7 +52,6 @@ def test_reading_again_after_a_rebalance_is_no_duplicate():
     ("arguments", "message"),
     [
         ("--client raw --groups 2", "--groups needs --client pegel"),
-        ("--client raw --acks 0", "--acks 0 needs --client pegel"),
         ("--records 5 --seconds 1", "either --records or --seconds"),
         ("--records 5 --warm-up 1", "--warm-up needs --rate"),
         ("--topic-config cleanup.policy=compact", "add --keys"),

@@ -43,7 +43,6 @@ SHORT = ("--seconds", "0.2", "--warm-up", "0", "--partitions", "1")
         ("--delay-ms 10 --compare kafka", "would delay only Pegel's brokers"),
         ("--delay-ms 10 --brokers 1", "needs at least two"),
         ("latency --acks 0 --mode one", "--acks 0 needs --mode open"),
-        ("latency --acks 0 --client pegel", "pegel bench end-to-end"),
         ("throughput --payload json --record-bytes 10", "of at least 100"),
         (f"throughput --payload json --payload-file {__file__}", "either --payload or"),
         (f"throughput --record-bytes 5 --payload-file {__file__}", "either --payload-file or"),

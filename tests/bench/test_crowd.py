@@ -33,7 +33,7 @@ def test_a_single_crowd_can_be_selected(
 ) -> None:
     found: dict[str, list[int]] = {}
 
-    def run(shared: Any, setup: Any, work: Any, about: str) -> None:
+    def run(options: Any, work: Any, about: str) -> None:
         assert about == f"to measure: {first_line}"
         work(None)
 

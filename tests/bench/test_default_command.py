@@ -1,18 +1,8 @@
 """``pegel bench`` without the name of a command."""
 
-import pytest
 from click.testing import CliRunner
 
 from pegel_bench.cli import bench
-
-
-@pytest.mark.parametrize("arguments", [["--acks", "all"], ["--seconds", "1", "--acks=1"]])
-def test_an_option_of_other_commands_is_answered_with_their_names(arguments):
-    result = CliRunner().invoke(bench, arguments)
-    assert result.exit_code == 2
-    assert "These commands have the option --acks:" in result.output
-    assert "  pegel bench latency\n" in result.output
-    assert "  pegel bench throughput\n" in result.output
 
 
 def test_a_mistyped_option_gets_the_usual_suggestion():

@@ -10,6 +10,7 @@ import pytest
 from pegel_bench.bench import Bench, Watcher
 from pegel_bench.fleet import Interrupt
 from pegel_bench.load.spec import LoadResult, ProbeLoad
+from pegel_bench.report.table import checked
 from pegel_bench.result import Row
 from pegel_bench.targets import Target
 from pegel_bench.workloads import failover
@@ -99,7 +100,26 @@ def test_a_client_that_finished_early_has_no_gap_until_the_planned_end(
     assert not row.lower_bounds
 
 
-def _row_of(run: Callable[..., Any], monkeypatch: pytest.MonkeyPatch, interrupt: Interrupt) -> Row:
+@pytest.mark.parametrize(
+    ("acks", "killed", "doubled", "is_expected"),
+    [(0, 1, 0, True), (1, 1, 0, True), (-1, 1, 0, False), (1, 1, 1, False), (1, 0, 0, False)],
+)
+def test_only_a_loss_that_the_ack_mode_allows_is_no_failure(
+    monkeypatch, acks, killed, doubled, is_expected
+):
+    def run(specs, _, watch):
+        watch("measure", [{"acknowledged": killed}])
+        return [LoadResult(lost=3, doubled=doubled, verified=True)]
+
+    row = _row_of(run, monkeypatch, Interrupt(), acks)
+    assert row.figures["lost"] == 3
+    assert row.ok == (not row.failures) == is_expected
+    assert checked([row]) == ("expected loss" if is_expected else "LOST")
+
+
+def _row_of(
+    run: Callable[..., Any], monkeypatch: pytest.MonkeyPatch, interrupt: Interrupt, acks: int = -1
+) -> Row:
     """The row of a run planned for hours, with brokers that do not exist."""
     monkeypatch.setattr(failover, "_BEFORE", 0.0)
     monkeypatch.setattr(failover, "_leader", lambda *_: 1)
@@ -107,7 +127,7 @@ def _row_of(run: Callable[..., Any], monkeypatch: pytest.MonkeyPatch, interrupt:
     monkeypatch.setattr(failover, "run_together", run)
     target = Target("kafka", "127.0.0.1:1", "1", _Cluster())  # type: ignore[arg-type]
     bench = Bench([target], Watcher(lambda text: None, lambda *_: None), interrupt, {})
-    spec = ProbeLoad(bootstrap="", topic="t", seconds=10_000.0)
+    spec = ProbeLoad(bootstrap="", topic="t", seconds=10_000.0, acks=acks)
     (row,) = failover._once(bench, target, spec, "kill", "any", ["raw"], 1)
     return row
 

@@ -38,7 +38,7 @@ def test_a_worker_gets_the_same_load(load):
 
 
 def test_another_kind_takes_only_the_inherited_fields_and_has_its_own_driver():
-    load = EndToEndLoad(driver="librdkafka", topic="t", acks=1, in_flight=9, producers=4)
+    load = EndToEndLoad(driver="librdkafka", topic="t", acks=1, in_flight=9, groups=4)
     assert ProduceLoad.like(load) == ProduceLoad(topic="t", acks=1, in_flight=9)
     assert TransactionLoad.like(load) == TransactionLoad(topic="t", acks=1)
     assert ConsumeLoad.like(load) == ConsumeLoad(topic="t")

@@ -7,7 +7,7 @@ from itertools import pairwise
 
 import click
 
-from pegel_bench.cli import application, faults, features, records, scale, tuning
+from pegel_bench.cli import faults, features, records, scale, tuning
 from pegel_tools.cli.group import Group
 
 _COMMANDS = [
@@ -15,7 +15,7 @@ _COMMANDS = [
     records.throughput,
     records.latency,
     records.consume,
-    application.end_to_end,
+    records.end_to_end,
     features.transactions,
     features.rebalance,
     features.queue,
@@ -39,7 +39,6 @@ class _BenchGroup(Group):
         if not args or (args[0].startswith("-") and args[0] not in ctx.help_option_names):
             self._refuse_late_command(ctx, args)
             args = ["acks", *args]
-            self._refuse_options_of_others(ctx, args)
         return super().parse_args(ctx, args)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -63,22 +62,6 @@ class _BenchGroup(Group):
                     f"options must follow the command: pegel bench {word} [OPTIONS]", ctx
                 )
 
-    def _refuse_options_of_others(self, ctx: click.Context, args: list[str]) -> None:
-        """Name the commands that have an option which ``acks`` lacks."""
-        for option in (word.partition("=")[0] for word in args if word.startswith("--")):
-            names = [
-                name
-                for name, command in sorted(self.commands.items())
-                if any(option in parameter.opts for parameter in command.params)
-            ]
-            if names and "acks" not in names:
-                commands = "".join(f"\n  pegel bench {name}" for name in names)
-                raise click.UsageError(
-                    "`pegel bench` alone compares all ack modes with one load.\n"
-                    f"These commands have the option {option}:{commands}",
-                    ctx,
-                )
-
 
 @click.group(cls=_BenchGroup, commands=_COMMANDS)
 def bench() -> None:
@@ -92,6 +75,9 @@ def bench() -> None:
     pegel bench end-to-end --groups 2        a load like your application's
     pegel bench throughput --compare kafka   takes turns with Apache Kafka
     pegel bench latency -b host:9092         measures an existing cluster
+
+    acks, throughput, latency and end-to-end have the same options, with different defaults. `pegel
+    bench acks --help` lists them, such as --seconds, --linger-ms and --html.
 
     The command starts a cluster of its own, unless --bootstrap or PEGEL_BOOTSTRAP names one.
 

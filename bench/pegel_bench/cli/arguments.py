@@ -1,114 +1,92 @@
-"""Turns the options of a command into the description of its load."""
+"""Declares a command's options as the fields of a dataclass, which the type checker can follow."""
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable
-from typing import Any
+from dataclasses import dataclass, field, fields
+from inspect import get_annotations
+from typing import Any, ClassVar, TypeVar, dataclass_transform
 
 import click
 
-from pegel_bench.options import (
-    DRIVERS,
-    F,
-    check_drivers,
-    given,
-)
-from pegel_tools.cli.options import parse_settings
-
-_SHARED = (
-    "bootstrap", "compare", "brokers", "replication", "min_insync", "topic_config", "settings",
-    "kafka_settings", "kafka_heap", "rounds", "seed", "as_json", "costs", "csv_file", "html_file",
-    "prometheus", "budget", "timeout", "sync",
-)  # fmt: skip
-ACKS = ("0", "1", "all")
-# librdkafka does not report the time of a single request, so latencies use the other two.
-TIMED_DRIVERS = DRIVERS[:2]
+from pegel_tools.cli.group import ConnectionOption
 
 
-def client_option(*drivers: str) -> Callable[[F], F]:
-    about = (
-        "Client that generates the load: raw (pre-encoded batches over plain sockets, so only "
-        "the broker is measured), pegel"
-    )
-    if "librdkafka" in drivers:
-        about += ", or librdkafka if confluent-kafka is installed"
-    return click.option(
-        "--client",
-        "drivers",
-        default="raw",
-        show_default=True,
-        metavar=",".join(drivers),
-        help=about + ".",
-    )
+def option(*flags: str, **attributes: Any) -> Any:
+    """A field that ``click.option`` fills. Without ``flags``, the flag is the field's name."""
+    return field(metadata={"flags": flags, "attributes": attributes})
 
 
-def split_options(options: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
-    shared = {name: options.pop(name) for name in _SHARED}
-    return shared, options
+@dataclass_transform(kw_only_default=True)
+@dataclass
+class Options:
+    """Each subclass is a dataclass. The help lists its own options under its ``heading``."""
+
+    heading: ClassVar[str]
+
+    def __init_subclass__(cls, heading: str = "Options") -> None:
+        cls.heading = heading
+        dataclass(kw_only=True)(cls)
+
+    @classmethod
+    def headings(cls) -> dict[str, str]:
+        """The heading of each option, by its name; those of base classes come last."""
+        names = {each.name for each in fields(cls) if each.metadata}
+        found: dict[str, str] = {}
+        for base in cls.__mro__:
+            for name in get_annotations(base):
+                if name in names and issubclass(base, Options):
+                    found.setdefault(name, base.heading)
+        return found
+
+    @classmethod
+    def add_untyped(cls, function: Callable[..., None]) -> Callable[..., None]:
+        """Add the options that keep their values in Click's context."""
+        return function
 
 
-def load_spec(setup: dict[str, Any], seed: int, kind: Any = None, **more: Any) -> Any:
-    from pegel_bench.load.spec import ProduceLoad
-
-    names = ("record_bytes", "compression", "seconds", "warm_up")
-    fields = {name: setup[name] for name in names if name in setup}
-    return (kind or ProduceLoad)(seed=seed, **(fields | more))
+T = TypeVar("T", bound=Options)
 
 
-def client_settings_of(
-    setup: dict[str, Any], drivers: list[str], *, reads: bool = False
-) -> dict[str, str]:
-    """From ``--client-set``; also stored in ``setup``, for the report."""
-    settings: dict[str, str] = parse_settings(setup.pop("client_set"), "--client-set")
-    check_drivers(drivers, settings, reads=reads)
-    if settings:
-        setup["client_settings"] = settings
-    return settings
+def command(
+    kind: type[T], name: str = "", **defaults: object
+) -> Callable[[Callable[[T], None]], click.Command]:
+    """Make a command of a function that takes these options; ``defaults`` replace their own."""
+    declared, headings = {each.name: each.metadata for each in fields(kind)}, kind.headings()
+    assert defaults.keys() <= headings.keys()
+
+    def decorate(function: Callable[[T], None]) -> click.Command:
+        callback = kind.add_untyped(lambda **values: function(kind(**values)))
+        for key in reversed(headings):
+            attributes = {"show_default": True, **declared[key]["attributes"]}
+            if key in defaults:
+                attributes["default"] = defaults[key]
+            flags = declared[key]["flags"] or [flag_of(key)]
+            callback = click.option(*flags, key, **attributes)(callback)
+        return click.command(
+            name or function.__name__, cls=_Command, help=function.__doc__, headings=headings
+        )(callback)
+
+    return decorate
 
 
-def read_payloads(setup: dict[str, Any]) -> tuple[int, str]:
-    """Take ``--record-bytes`` from the lines of ``--payload-file``, if that is given.
-
-    Returns:
-        The length of the longest line, and a description for the user; 0 and "" without a file.
-
-    Raises:
-        click.UsageError.
-    """
-    from pegel.errors import PegelError
-    from pegel_bench.load.payloads import payloads_in
-
-    if not (path := setup["payload_file"]):
-        return 0, ""
-    if given("record_bytes"):
-        raise click.UsageError("give either --payload-file or --record-bytes")
-    try:
-        sizes = [len(line) for line in payloads_in(path)]
-    except (PegelError, OSError) as error:
-        raise click.BadParameter(str(error), param_hint="--payload-file") from None
-    mean = math.ceil(sum(sizes) / len(sizes))
-    setup["record_bytes"] = [mean]
-    return max(sizes), f"values from {path}: {len(sizes):,}, with {mean:,} bytes on average"
+def flag_of(name: str) -> str:
+    return f"--{name.replace('_', '-')}"
 
 
-def payload_file_option(function: F) -> F:
-    return click.option(
-        "--payload-file",
-        type=click.Path(exists=True, dir_okay=False),
-        help="Each value is a random line of this file.",
-    )(function)
+class _Command(click.Command):
+    """Divides the many options of its help into sections."""
 
+    def __init__(self, *args: Any, headings: dict[str, str], **attributes: Any) -> None:
+        super().__init__(*args, **attributes)
+        self._headings = headings
 
-def refuse_costs(shared: dict[str, Any], command: str) -> None:
-    if shared["costs"]:
-        raise click.UsageError(f"--costs needs a load that can be repeated, unlike {command}")
-
-
-def check_processes(processes: int, partitions: int) -> None:
-    if processes > partitions:
-        raise click.BadParameter(
-            f"each load generator has partitions of its own: {processes} of them need as many "
-            f"partitions, not {partitions}",
-            param_hint="--processes",
-        )
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        sections: dict[str, list[tuple[str, str]]] = {}
+        for parameter in self.get_params(ctx):
+            other = "Connection" if isinstance(parameter, ConnectionOption) else "Options"
+            if row := parameter.get_help_record(ctx):
+                sections.setdefault(self._headings.get(parameter.name or "", other), []).append(row)
+        for heading, rows in sections.items():
+            with formatter.section(heading):
+                formatter.write_dl(rows, col_max=22)

@@ -10,14 +10,13 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from pegel_bench.cli.comparing import LIMITS, check_delay
+from pegel_bench.cli.shared import Shared, check_delay, check_shared
 from pegel_bench.options import (
     INTERRUPTED,
     LIMIT_MISSED,
     METRICS_PORT,
     bootstrap_source,
     check_files,
-    check_shared,
     how_to_start_own,
     typed,
     write_results,
@@ -29,17 +28,23 @@ if TYPE_CHECKING:
     from rich.console import Console
 
     from pegel_bench.bench import Bench
+    from pegel_bench.result import Row
+    from pegel_bench.targets import Plan, Target
 
 # For tables written to a file or a pipe.
 PLAIN_WIDTH = 160
 
 
 def run(
-    shared: dict[str, Any], setup: dict[str, Any], work: Callable[[Any], None], about: str = ""
+    options: Shared,
+    work: Callable[[Bench], None],
+    about: str = "",
+    setup: dict[str, Any] | None = None,
 ) -> None:
     """Start the targets, run ``work`` with a ``Bench``, and report; errors become one line.
 
-    ``about`` is printed first, to announce what will be measured.
+    ``about`` is printed first, to announce what will be measured. ``setup`` is for the report,
+    and defaults to the options.
 
     Exit codes: 0 done, 1 failed or records lost, 3 a limit missed, 130 interrupted (after the
     partial results).
@@ -55,17 +60,17 @@ def run(
     from pegel_bench.limits import Limits
     from pegel_bench.report.metrics import Metrics
     from pegel_bench.report.screen import Screen
-    from pegel_bench.targets import Target, kill_own, targets
+    from pegel_bench.targets import kill_own, targets
 
-    as_json = shared["as_json"]
-    check_shared(shared)
-    check_delay(shared, setup)
+    as_json, setup = options.as_json, setup or options.setup()
+    check_shared(options)
+    check_delay(options)
     check_files()
-    topic_config = _topic_config(shared, setup)
+    topic_config = options.topic_settings
     console = Console(stderr=as_json)
     if not console.is_terminal:
         console = Console(stderr=as_json, width=PLAIN_WIDTH)
-    plan = _plan(shared, setup.get("delay_ms"))
+    plan = _plan(options)
     bench: Bench | None = None
     found: list[Target] = []
     problem = ""
@@ -76,8 +81,8 @@ def run(
         screen = stack.enter_context(Screen(console))
         metrics = Metrics()
         try:
-            if shared["prometheus"] is not None:
-                port = stack.enter_context(metrics.serving(shared["prometheus"]))
+            if options.prometheus is not None:
+                port = stack.enter_context(metrics.serving(options.prometheus))
                 console.print(f"metrics on http://127.0.0.1:{port}/metrics", highlight=False)
             else:
                 try:
@@ -87,19 +92,20 @@ def run(
                         console.print(f"{error}; Grafana will not show this run", highlight=False)
             with interrupt.at_once():
                 found = stack.enter_context(targets(plan, screen.say))
-            replication, min_insync = _replication(shared, found)
+            replication, min_insync = _replication(options, found)
             if topic_config.get("flush.messages") == "1":
                 setup["sync"] = True
                 if found[0].cluster is not None:
                     setup["flush_ms"] = flush_ms(found[0].cluster.data_dir)
-            if setup.get("first_warm_up") is None:
-                setup["first_warm_up"] = 8.0 if len(found) > 1 else 0.0
+            if options.first_warm_up is None:
+                options.first_warm_up = 8.0 if len(found) > 1 else 0.0
+            setup["first_warm_up"] = options.first_warm_up
 
             def update(text: str, phase: str, figures: list[dict[str, Any]]) -> None:
                 screen.update(text, phase, figures)
                 metrics.update(text, phase, figures)
 
-            def done(row: Any) -> None:
+            def done(row: Row) -> None:
                 screen.done(row)
                 metrics.done(row)
 
@@ -108,16 +114,16 @@ def run(
                 Watcher(screen.say, update, done, metrics.begin),
                 interrupt,
                 setup,
-                rounds=shared["rounds"] or (3 if len(found) > 1 else 1),
-                processes=setup.get("processes", 1),
+                rounds=options.rounds or (3 if len(found) > 1 else 1),
+                processes=options.processes,
                 replication=replication,
                 min_insync=min_insync,
-                seed=shared["seed"],
+                seed=options.seed,
                 topic_config=topic_config,
-                budget_bytes=int(shared["budget"] * 1e6) if shared["budget"] else None,
+                budget_bytes=int(options.budget * 1e6) if options.budget else None,
             )
             _announce(console, bench)
-            if shared["costs"]:
+            if options.costs:
                 costs.check()
                 bench.costs = True
             work(bench)
@@ -129,11 +135,11 @@ def run(
         if interrupt.asked:
             kill_own(found, screen.say)
     told = True
-    limits = Limits(**{name: setup.get(name) for name in LIMITS})
+    limits = Limits(options.max_p99_ms, options.min_mb_per_s, options.min_records_per_s)
     try:
         if bench is not None and (bench.report.rows or not problem):
             bench.report.goals += limits.goals(bench.report)
-            told = _report(shared, console, bench)
+            told = _report(options, console, bench)
     finally:
         if bench is not None:
             _name_leftovers(bench)
@@ -171,16 +177,6 @@ def _name_leftovers(bench: Bench) -> None:
         )
 
 
-def _topic_config(shared: dict[str, Any], setup: dict[str, Any]) -> dict[str, str]:
-    """Return the settings of the topics. Raises click.UsageError if the options conflict."""
-    config: dict[str, str] = parse_settings(shared["topic_config"], "--topic-config")
-    if shared["sync"] and config.setdefault("flush.messages", "1") != "1":
-        raise click.UsageError("--sync means flush.messages=1: leave it or --topic-config out")
-    if "compact" in config.get("cleanup.policy", "") and setup.get("keys") == 0:
-        raise click.UsageError("a compacted topic refuses records without a key: add --keys")
-    return config
-
-
 def _announce(console: Console, bench: Bench) -> None:
     """Name each cluster that was not started here, before anything is written to it."""
     for target in bench.targets:
@@ -201,57 +197,57 @@ def _announce(console: Console, bench: Bench) -> None:
         )
 
 
-def _plan(shared: dict[str, Any], delay_ms: float | None) -> Any:
+def _plan(options: Shared) -> Plan:
     from pegel.config import parse_bootstrap
     from pegel_bench.load.access import log_in_all
     from pegel_bench.load.encryption import encrypt_all
     from pegel_bench.targets import Plan
 
-    if shared["bootstrap"] is not None:
+    if options.bootstrap is not None:
         if tls := chosen_tls():
-            if "kafka" in shared["compare"]:
+            if "kafka" in options.compare:
                 raise click.UsageError(
                     "--compare kafka starts brokers without your certificates: name an existing "
                     "cluster with the same CA (--compare NAME=HOST:PORT)"
                 )
             encrypt_all(tls)
         if chosen := chosen_login():
-            if "kafka" in shared["compare"]:
+            if "kafka" in options.compare:
                 raise click.UsageError(
                     "--compare kafka starts brokers without authentication: name an existing "
                     "cluster with the same user (--compare NAME=HOST:PORT)"
                 )
             log_in_all(chosen)
         try:
-            parse_bootstrap(shared["bootstrap"])
+            parse_bootstrap(options.bootstrap)
         except ValueError as error:
             raise click.BadParameter(str(error), param_hint="--bootstrap") from None
     return Plan(
-        bootstrap=shared["bootstrap"],
-        compare=shared["compare"],
-        brokers=shared["brokers"],
-        settings=parse_settings(shared["settings"], "--set"),
-        kafka_settings=parse_settings(shared["kafka_settings"], "--kafka-set"),
-        kafka_heap=shared["kafka_heap"],
-        tls=typed("tls") and shared["bootstrap"] is None,
-        timeout=shared["timeout"],
-        separate_roles=shared.get("separate_roles", False),
-        delay_ms=delay_ms,
+        bootstrap=options.bootstrap,
+        compare=options.compare,
+        brokers=options.brokers,
+        settings=parse_settings(options.settings, "--set"),
+        kafka_settings=parse_settings(options.kafka_settings, "--kafka-set"),
+        kafka_heap=options.kafka_heap,
+        tls=typed("tls") and options.bootstrap is None,
+        timeout=options.timeout,
+        separate_roles=options.separate_roles,
+        delay_ms=options.delay_ms,
     )
 
 
-def _replication(shared: dict[str, Any], found: list[Any]) -> tuple[int, int]:
+def _replication(options: Shared, found: list[Target]) -> tuple[int, int]:
     """As requested, or what every target supports. Raises PegelError: unreachable."""
     from pegel_bench.targets import broker_count
 
     brokers = [broker_count(target) for target in found]
-    replication = shared["replication"] or min(3, *brokers)
+    replication = options.replication or min(3, *brokers)
     if replication > min(brokers):
         raise click.BadParameter(
             f"must not exceed the number of running brokers, {min(brokers)}",
             param_hint="--replication",
         )
-    min_insync = shared["min_insync"] or min(2, replication)
+    min_insync = options.min_insync or min(2, replication)
     if min_insync > replication:
         raise click.BadParameter(
             f"must not exceed the replication factor, {replication}", param_hint="--min-insync"
@@ -273,7 +269,7 @@ def _explain(error: Exception, *, has_begun: bool) -> str:
     return with_rights(text)
 
 
-def _report(shared: dict[str, Any], console: Any, bench: Any) -> bool:
+def _report(options: Shared, console: Console, bench: Bench) -> bool:
     """Write all reports; returns False if a file could not be written."""
     from pegel_bench.report import costs, files, glance, goals, markdown, page, picture, table
     from pegel_tools.cli.output import print_json
@@ -282,18 +278,18 @@ def _report(shared: dict[str, Any], console: Any, bench: Any) -> bool:
     # The files come first, because the terminal or the pipe may be closed by now.
     written = {
         path: write_results(path, partial(write, report))
-        for name, write in (
-            ("csv_file", files.write_csv),
-            ("markdown_file", markdown.write),
-            ("html_file", page.write),
-            ("picture_file", picture.write),
+        for path, write in (
+            (options.csv_file, files.write_csv),
+            (options.markdown_file, markdown.write),
+            (options.html_file, page.write),
+            (options.picture_file, picture.write),
         )
-        if (path := shared.get(name))
+        if path
     }
-    if shared["as_json"]:
+    if options.as_json:
         print_json(files.document(report))
     else:
-        at_a_glance = shared.get("at_a_glance") and report.rows
+        at_a_glance = options.at_a_glance and report.rows
         (glance if at_a_glance else table).show(console, report)
         costs.show(console, report)
         goals.show(console, report)

@@ -2,25 +2,24 @@
 
 from __future__ import annotations
 
-from typing import Any
+from dataclasses import replace
+from typing import TYPE_CHECKING
 
 import click
 
-from pegel_bench.cli.arguments import (
+from pegel_bench.cli.arguments import command, option
+from pegel_bench.cli.running import run
+from pegel_bench.cli.shared import OneSize, Shared
+from pegel_bench.options import (
     ACKS,
     check_processes,
-    load_spec,
-    refuse_costs,
-    split_options,
-)
-from pegel_bench.cli.running import run
-from pegel_bench.options import (
-    common,
     given,
-    load_options,
     numbers,
 )
 from pegel_tools.cli.value_types import AckChoice, Number
+
+if TYPE_CHECKING:
+    from pegel_bench.bench import Bench
 
 # Options for crowds, and what they count.
 _CROWDS = {
@@ -32,90 +31,65 @@ _CROWDS = {
 _SWEPT_PARTITIONS = 3
 
 
-@click.command()
-@click.option("--partitions", default="1,100,1000", show_default=True)
-@click.option(
-    "--connections", default="1,100,1000", show_default=True, help="Connections to each broker."
-)
-@click.option(
-    "--transactional-ids",
-    default=None,
-    metavar="NUMBERS",
-    help="Numbers of idle transactional ids, such as 1000,10000. [default: none]",
-)
-@click.option(
-    "--seconds",
-    type=Number(min=0.5),
-    default=5.0,
-    show_default=True,
-    help="Time over which idle CPU is measured.",
-)
-@common
-def footprint(**options: Any) -> None:
+class _Footprint(Shared):
+    partitions: str = option(default="1,100,1000")
+    connections: str = option(default="1,100,1000", help="Connections to each broker.")
+    transactional_ids: str | None = option(
+        metavar="NUMBERS",
+        help="Numbers of idle transactional ids, such as 1000,10000. [default: none]",
+    )
+    seconds: float = option(
+        type=Number(min=0.5), default=5.0, help="Time over which idle CPU is measured."
+    )
+
+
+@command(_Footprint)
+def footprint(options: _Footprint) -> None:
     """Measure start time, memory and idle CPU, with partitions, with connections and after load.
 
     With --transactional-ids, also measure how long it takes until other brokers coordinate these
     ids.
     """
-    shared, setup = split_options(options)
-    refuse_costs(shared, "footprint")
-    partitions = numbers(setup["partitions"], "--partitions")
-    connections = numbers(setup["connections"], "--connections")
-    chosen = setup["transactional_ids"]
+    options.refuse_costs("footprint")
+    partitions = numbers(options.partitions, "--partitions")
+    connections = numbers(options.connections, "--connections")
+    chosen = options.transactional_ids
     identities = [] if chosen is None else numbers(chosen, "--transactional-ids")
-    spec = load_spec(setup, shared["seed"])
-    setup["first_warm_up"] = 0.0
+    from pegel_bench.load.spec import ProduceLoad
+
+    spec = ProduceLoad(seed=options.seed, seconds=options.seconds)
+    options.first_warm_up = 0.0
 
     from pegel_bench.workloads.footprint import footprint
 
-    run(shared, setup, lambda bench: footprint(bench, spec, partitions, connections, identities))
+    run(options, lambda bench: footprint(bench, spec, partitions, connections, identities))
 
 
-@click.command()
-@click.option(
-    "--clients",
-    default="1000",
-    show_default=True,
-    metavar="N,…",
-    help="Producers, and the same number of consumers; 0: none.",
-)
-@click.option(
-    "--groups",
-    default="1000",
-    show_default=True,
-    metavar="N,…",
-    help="Consumer groups with one member each; 0: none.",
-)
-@click.option(
-    "--partitions",
-    default="10000",
-    show_default=True,
-    metavar="N,…",
-    help="Partitions of one topic; 0: none.",
-)
-@click.option(
-    "--rate",
-    type=Number(min=0.01),
-    default=1.0,
-    show_default=True,
-    help="Records per second of each producer; commits, and heartbeats, of each group.",
-)
-@click.option(
-    "--seconds",
-    type=Number(min=0.5),
-    default=10.0,
-    show_default=True,
-    help="Time over which clients and groups are measured.",
-)
-@click.option(
-    "--warm-up",
-    type=Number(min=0.0),
-    default=3.0,
-    show_default=True,
-    help="Seconds of the same load before that, not counted.",
-)
-@common
-def crowd(**options: Any) -> None:
+class _Crowd(Shared):
+    clients: str = option(
+        default="1000", metavar="N,…", help="Producers, and the same number of consumers; 0: none."
+    )
+    groups: str = option(
+        default="1000", metavar="N,…", help="Consumer groups with one member each; 0: none."
+    )
+    partitions: str = option(
+        default="10000", metavar="N,…", help="Partitions of one topic; 0: none."
+    )
+    rate: float = option(
+        type=Number(min=0.01),
+        default=1.0,
+        help="Records per second of each producer; commits, and heartbeats, of each group.",
+    )
+    seconds: float = option(
+        type=Number(min=0.5), default=10.0, help="Time over which clients and groups are measured."
+    )
+    warm_up: float = option(
+        type=Number(min=0.0), default=3.0, help="Seconds of the same load before that, not counted."
+    )
+
+
+@command(_Crowd)
+def crowd(options: _Crowd) -> None:
     """Measure what many clients, groups or partitions cost the brokers.
 
     \b
@@ -132,21 +106,30 @@ def crowd(**options: Any) -> None:
     longest gap is that of another load while the one broker is killed, from the scheduled time of a
     record to its acknowledgement. Apache Kafka takes about ten minutes for 10,000 partitions.
     """
-    shared, setup = split_options(options)
-    refuse_costs(shared, "crowd")
-    sizes = {name: [n for n in numbers(setup[name], f"--{name}", least=0) if n] for name in _CROWDS}
+    options.refuse_costs("crowd")
+    texts = {"clients": options.clients, "groups": options.groups, "partitions": options.partitions}
+    sizes = {name: [n for n in numbers(texts[name], f"--{name}", least=0) if n] for name in _CROWDS}
     if any(given(name) and sizes[name] for name in _CROWDS):
         for name in _CROWDS:
             if not given(name):
-                setup[name], sizes[name] = "0", []
+                texts[name], sizes[name] = "0", []
+    options.clients, options.groups, options.partitions = texts.values()
     coming = [
         f"{', '.join(f'{n:,}' for n in sizes[name])} {what}"
         for name, what in _CROWDS.items()
         if sizes[name]
     ]
-    spec = load_spec(setup, shared["seed"], acks=-1, rate=setup["rate"])
+    from pegel_bench.load.spec import ProduceLoad
 
-    def work(bench: Any) -> None:
+    spec = ProduceLoad(
+        seed=options.seed,
+        seconds=options.seconds,
+        warm_up=options.warm_up,
+        acks=-1,
+        rate=options.rate,
+    )
+
+    def work(bench: Bench) -> None:
         from pegel_bench.workloads import crowd
 
         crowd.clients(bench, spec, sizes["clients"])
@@ -154,44 +137,37 @@ def crowd(**options: Any) -> None:
         if sizes["partitions"]:
             crowd.partitions(bench, spec, sizes["partitions"])
 
-    run(shared, setup, work, f"to measure: {'; '.join(coming) or 'nothing'}")
+    run(options, work, f"to measure: {'; '.join(coming) or 'nothing'}")
 
 
-@click.command()
-@click.option(
-    "--over",
-    type=click.Choice(
-        [
-            "partitions",
-            "led-partitions",
-            "idle-partitions",
-            "connections",
-            "record-bytes",
-            "replicas",
-        ]
-    ),
-    default="partitions",
-    show_default=True,
-    metavar="WHAT",
-    help="What to increase: partitions, led-partitions, idle-partitions, connections, "
-    "record-bytes or replicas.",
-)
-@click.option(
-    "--values",
-    default=None,
-    help="[default: 1,10,100,1000; replicas 1,2,3; record bytes 10 to 100,000]",
-)
-@click.option("--acks", type=AckChoice(ACKS[1:]), default="all", show_default=True)
-@click.option(
-    "--rate",
-    type=Number(min=1),
-    default=500.0,
-    show_default=True,
-    help="Requests per second, the same for all values.",
-)
-@load_options(record_bytes=100, seconds=4.0)
-@common
-def sweep(**options: Any) -> None:
+class _Sweep(OneSize):
+    over: str = option(
+        type=click.Choice(
+            [
+                "partitions",
+                "led-partitions",
+                "idle-partitions",
+                "connections",
+                "record-bytes",
+                "replicas",
+            ]
+        ),
+        default="partitions",
+        metavar="WHAT",
+        help="What to increase: partitions, led-partitions, idle-partitions, connections, "
+        "record-bytes or replicas.",
+    )
+    values: str | None = option(
+        help="[default: 1,10,100,1000; replicas 1,2,3; record bytes 10 to 100,000]"
+    )
+    acks: str = option(type=AckChoice(ACKS[1:]), default="all")
+    rate: float = option(
+        type=Number(min=1), default=500.0, help="Requests per second, the same for all values."
+    )
+
+
+@command(_Sweep, seconds=4.0)
+def sweep(options: _Sweep) -> None:
     """Measure the cost of a request as partitions, connections, record size or replicas grow.
 
     The rate of requests is the same for all values, and each request contains one batch of the same
@@ -203,22 +179,20 @@ def sweep(**options: Any) -> None:
     each partition and connection is used once, and the command waits until the brokers are idle.
     The values alternate, round by round.
     """
-    shared, setup = split_options(options)
     defaults = {"replicas": "1,2,3", "record-bytes": "10,100,1000,10000,100000"}
-    text = setup["values"] or defaults.get(setup["over"], "1,10,100,1000")
+    text = options.values or defaults.get(options.over, "1,10,100,1000")
     values = numbers(text, "--values")
-    of_one = setup["over"] in {"idle-partitions", "connections"}
-    used = setup["over"] in {"partitions", "led-partitions"}
+    of_one = options.over in {"idle-partitions", "connections"}
+    used = options.over in {"partitions", "led-partitions"}
     loaded = min(values) if used else 1 if of_one else _SWEPT_PARTITIONS
-    check_processes(setup["processes"], loaded)
-    spec = load_spec(
-        setup,
-        shared["seed"],
-        rate=setup["rate"],
-        acks=-1 if setup["acks"] == "all" else 1,
+    check_processes(options.processes, loaded)
+    spec = replace(
+        options.load(options.record_bytes),
+        rate=options.rate,
+        acks=-1 if options.acks == "all" else 1,
         partitions=_SWEPT_PARTITIONS,
     )
 
     from pegel_bench.workloads.sweep import sweep
 
-    run(shared, setup, lambda bench: sweep(bench, spec, setup["over"], values))
+    run(options, lambda bench: sweep(bench, spec, options.over, values))

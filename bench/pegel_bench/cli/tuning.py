@@ -3,60 +3,52 @@
 from __future__ import annotations
 
 import signal
-from typing import Any
+from typing import TYPE_CHECKING
 
 import click
 
-from pegel_bench.cli.arguments import (
-    ACKS,
-    load_spec,
-    split_options,
-)
+from pegel_bench.cli.arguments import command, option
 from pegel_bench.cli.running import run
+from pegel_bench.cli.shared import Shared
 from pegel_bench.options import (
+    ACKS,
     OutputFile,
-    allow,
     check_drivers,
     choices,
-    common,
     write_results,
 )
 from pegel_tools.cli.value_types import Number
 
+if TYPE_CHECKING:
+    pass
 
-@click.command()
-@click.option("--rows", metavar="NAME,…", help="Measure only these rows; --list shows their names.")
-@click.option("--list", "listed", is_flag=True, help="List the measurements and their goals.")
-@click.option(
-    "--seconds",
-    type=Number(min=0.5),
-    default=3.0,
-    show_default=True,
-    help="Length of each measurement.",
-)
-@click.option(
-    "--warm-up",
-    type=Number(min=0.0),
-    default=1.0,
-    show_default=True,
-    help="Seconds of load before each measurement, not counted.",
-)
-@click.option(
-    "--first-warm-up",
-    type=Number(min=0.0),
-    default=None,
-    help="Seconds of load before the first measurement of each cluster (Apache "
-    "Kafka's JVMs go on until their rate stops rising).  [default: 0; 8 with --compare]",
-)
-@click.option(
-    "--markdown",
-    "markdown_file",
-    type=OutputFile(),
-    metavar="FILE",
-    help="Write the goals and all tables as Markdown.",
-)
-@common
-def baseline(**options: Any) -> None:
+
+class _Baseline(Shared):
+    rows: str | None = option(
+        metavar="NAME,…", help="Measure only these rows; --list shows their names."
+    )
+    listed: bool = option("--list", is_flag=True, help="List the measurements and their goals.")
+    seconds: float = option(type=Number(min=0.5), default=3.0, help="Length of each measurement.")
+    warm_up: float = option(
+        type=Number(min=0.0),
+        default=1.0,
+        help="Seconds of load before each measurement, not counted.",
+    )
+    first_warm_up: float | None = option(
+        type=Number(min=0.0),
+        help="Seconds of load before the first measurement of each cluster (Apache "
+        "Kafka's JVMs go on until their rate stops rising).  [default: 0; 8 with --compare]",
+    )
+    markdown_file: str | None = option(
+        "--markdown",
+        type=OutputFile(),
+        metavar="FILE",
+        help="Write the goals and all tables as Markdown.",
+    )
+
+
+@command(_Baseline)
+def baseline(options: _Baseline) -> None:
     """Measure all of Pegel's performance goals in one run, with a verdict for each.
 
     \b
@@ -71,28 +63,28 @@ def baseline(**options: Any) -> None:
     from pegel_bench import baseline as all_rows
     from pegel_bench.report import goals as report_goals
 
-    shared, setup = split_options(options)
     names = tuple(section.name for section in all_rows.SECTIONS)
-    wanted = choices(setup.pop("rows") or ",".join(names), names, "--rows")
+    wanted = choices(options.rows or ",".join(names), names, "--rows")
     sections = [section for section in all_rows.SECTIONS if section.name in wanted]
     for section in sections:
-        allow(shared, section.settings)
-    if setup.pop("listed"):
+        options.allow(section.settings)
+    if options.listed:
         for section in sections:
             click.echo(f"{section.name}: {section.about}")
             for goal in section.goals:
                 click.echo(f"    {report_goals.text(goal)}")
         return
     check_drivers([client for section in sections for client in section.clients])
-    shared["rounds"] = shared["rounds"] or all_rows.ROUNDS
-    shared["topic_config"] = (
+    options.rounds = options.rounds or all_rows.ROUNDS
+    options.topic_config = (
         *(f"{k}={v}" for k, v in all_rows.TOPIC_CONFIG.items()),
-        *shared["topic_config"],
+        *options.topic_config,
     )
-    spec = load_spec(setup, shared["seed"])
-    shared["markdown_file"] = setup.pop("markdown_file")
+    from pegel_bench.load.spec import ProduceLoad
 
-    run(shared, setup, lambda bench: all_rows.measure(bench, spec, sections))
+    spec = ProduceLoad(seed=options.seed, seconds=options.seconds, warm_up=options.warm_up)
+
+    run(options, lambda bench: all_rows.measure(bench, spec, sections))
 
 
 @click.command()

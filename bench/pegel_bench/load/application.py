@@ -11,6 +11,7 @@ import contextlib
 import math
 import os
 import random
+import sys
 import time
 from array import array
 from collections import Counter
@@ -31,12 +32,13 @@ from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.payloads import payloads_in
 from pegel_bench.load.selector import exact_selector
 from pegel_bench.load.spec import SETTLED_WITHIN, EndToEndLoad, LoadResult, reason_of
-from pegel_bench.load.values import endless_values
+from pegel_bench.load.values import Values
 from pegel_bench.processes import total_cpu_seconds
 
 # Its name tells this load's records from those of an earlier one: --costs uses a topic twice.
 _HEADER = str(os.getpid())
 _NUMBER_BYTES = 8
+_BATCH_BYTES = 512 * 1024  # the default of Pegel's producer
 _LOOK = 0.05
 # Seconds for which overdue records are sent before the consumers get a turn.
 _BURST = 0.005
@@ -66,16 +68,24 @@ class _Application:
         self._next_value: Callable[[], bytes] = (
             partial(self._rng.choice, payloads_in(spec.payload_file))
             if spec.payload_file
-            else endless_values(self._rng, spec.record_bytes).__next__
+            else Values(spec).endless(self._rng).__next__
         )
-        self._warm_count = int(spec.warm_up * spec.rate)
-        self._count = self._warm_count + (spec.records or max(1, int(spec.seconds * spec.rate)))
+        self._warm_count = int(spec.warm_up * spec.rate) * spec.batch_records
+        scheduled = max(1, int(spec.seconds * spec.rate)) * spec.batch_records
+        self._count = self._warm_count + (spec.records or scheduled)
+        self._is_timed = not (spec.rate or spec.records)
+        if self._is_timed:  # the clock will decide both
+            self._warm_count = self._count = sys.maxsize
+        # In a closed loop, the most records that may be unanswered; 0 means no limit.
+        requests = spec.in_flight * spec.connections * spec.producers * spec.partitions
+        self._window = 0 if spec.rate else requests * spec.batch_records
+        self._answered = asyncio.Event()
         # Both by the number of a record. Written means acknowledged or, with acks=0, sent.
         self._due = array("d")
-        self._written = bytearray(self._count)
+        self._written = bytearray()
         self._unanswered: set[int] = set()
         self._ends: Counter[int] = Counter()  # by partition, if every written record is stored
-        self._groups = [GroupReading(self._count) for _ in range(spec.groups or 1)]
+        self._groups = [GroupReading(0) for _ in range(spec.groups or 1)]
         self._readers: list[asyncio.Task[None]] = []
         self._cpu = self._broker_cpu = self._last_event = 0.0
 
@@ -123,6 +133,7 @@ class _Application:
         producer = client.producer(
             acks=spec.client_acks,
             linger_ms=spec.linger_ms,
+            batch_bytes=spec.batch_bytes or _BATCH_BYTES,
             compression=cast("Compression", spec.compression),
         )
         stack.push_async_callback(_close, producer)
@@ -133,8 +144,17 @@ class _Application:
         room, overhead = spec.allowed_bytes or math.inf, budget.overhead_bytes(spec)
         start = resumed = time.perf_counter()
         for number in range(self._count):
+            request, position = divmod(number, spec.batch_records)
+            if self._window and not position:
+                await self._await_room()
             now = time.perf_counter()
-            due = start + number / spec.rate if spec.rate else now
+            if self._is_timed and number < self._warm_count:
+                is_spent = room < (1 - budget.WARM_UP_SHARE) * spec.allowed_bytes
+                if now >= start + spec.warm_up or is_spent:
+                    self._warm_count = number
+            elif self._is_timed and now >= self._due[self._warm_count] + spec.seconds:
+                return
+            due = start + request / spec.rate if spec.rate else now
             while (due > now or now > resumed + _BURST) and not self._control.stopped:
                 await asyncio.sleep(min(max(0.0, due - now), _LOOK))
                 now = resumed = time.perf_counter()
@@ -152,12 +172,24 @@ class _Application:
                 self._result.sent += 1
                 self._behind.add(max(0.0, now - due))
             self._due.append(due)
-            await self._send(producers[number % len(producers)], number, value)
+            self._written.append(0)
+            for group in self._groups:
+                group.seen.append(0)
+            await self._send(producers[request % len(producers)], number, value)
+
+    async def _await_room(self) -> None:
+        most = self._window - self._spec.batch_records
+        while len(self._unanswered) > most and not self._control.stopped:
+            self._answered.clear()
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(_LOOK):
+                    await self._answered.wait()
+            self._tick(time.perf_counter())
 
     async def _send(self, producer: pegel.AsyncProducer, number: int, value: bytes) -> None:
         spec = self._spec
         # Each producer goes through all partitions, and begins with a different one.
-        turn, sender = divmod(number, spec.producers)
+        turn, sender = divmod(number // spec.batch_records, spec.producers)
         self._unanswered.add(number)
         await producer.send_soon(
             spec.topic,
@@ -173,6 +205,7 @@ class _Application:
     ) -> None:
         if number not in self._unanswered:  # it was already given up
             return
+        self._answered.set()
         if where is None:
             self._give_up(number, reason_of(error))
             return
@@ -264,7 +297,7 @@ class _Application:
         for number in sorted(self._unanswered):
             self._give_up(number, "unanswered at the end")
         result.interrupted = self._control.stopped
-        result.requests = result.sent
+        result.requests = math.ceil(result.sent / spec.batch_records)
         result.behind_ms = self._behind.histogram.at(99) / 1000
         result.shortest_unacknowledged_ms = self._acknowledged.close(now)
         self._consumed.close(now)
@@ -273,7 +306,7 @@ class _Application:
         if not result.sent:
             return
         began = self._due[self._warm_count]
-        result.seconds = max(self._last_event - began, spec.scheduled_seconds(result.sent))
+        result.seconds = max(self._last_event - began, spec.scheduled_seconds(result.requests))
         result.cpu_seconds = time.process_time() - self._cpu
         result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - self._broker_cpu
         share = result.busy_share = result.cpu_seconds / (now - began)

@@ -20,7 +20,7 @@ from pegel_bench.load.spec import (
 )
 
 NOTE = "stopped early to stay within the byte budget (--budget, and the free disk space)"
-_WARM_UP_SHARE = 0.25
+WARM_UP_SHARE = 0.25
 # Upper bounds for what a log stores beside the values.
 _FRAMING_BYTES = 16
 _KEY_AND_HEADER_BYTES = 40
@@ -43,17 +43,17 @@ def fitted(spec: _Write, budget: int, processes: int = 1) -> _Write:
             f"{budget / 1e6:,.1f} MB: write fewer or smaller records, free disk space on the "
             "brokers, or raise --budget"
         )
-    if isinstance(spec, EndToEndLoad) and spec.payload_file:
-        # The lines that are drawn may be longer than the mean.
+    if isinstance(spec, EndToEndLoad) and (spec.payload_file or not spec.rate):
+        # Neither the lengths of the lines that are drawn nor an unlimited rate are known yet.
         spec = replace(spec, allowed_bytes=budget)
-    if isinstance(spec, EndToEndLoad | LibraryLoad) and spec.records:
+    if isinstance(spec, ProduceLoad | LibraryLoad) and spec.records:
         return spec
     if not spec.rate:
         return replace(spec, allowed_records=allowed // processes)
     longest = allowed / (spec.rate * spec.batch_records)
     if spec.warm_up + spec.seconds <= longest:
         return spec
-    warm_up = min(spec.warm_up, _WARM_UP_SHARE * longest)
+    warm_up = min(spec.warm_up, WARM_UP_SHARE * longest)
     return replace(spec, warm_up=warm_up, seconds=min(spec.seconds, longest - warm_up))
 
 
@@ -69,11 +69,13 @@ def overhead_bytes(spec: WriteLoad) -> float:
 
 def _stored_bytes(spec: WriteLoad) -> float:
     """The size of one record in the log, with its share of the batch."""
+    if isinstance(spec, EndToEndLoad) and spec.driver == "pegel":  # counts each value's length
+        return spec.record_bytes + _FRAMING_BYTES + _KEY_AND_HEADER_BYTES + HEADER_SIZE
     # A line that is longer than a whole batch should be is sent in a batch of its own.
     longest = spec.longest_value_bytes if isinstance(spec, ProduceLoad) else 0
     record = max(spec.record_bytes, longest / spec.batch_records) + _FRAMING_BYTES
-    if isinstance(spec, EndToEndLoad) and spec.driver == "pegel":
-        record += _KEY_AND_HEADER_BYTES
+    if isinstance(spec, ProduceLoad) and spec.keys:  # they spread a call over the partitions
+        record += len(str(spec.keys)) + HEADER_SIZE * min(1, spec.partitions / spec.batch_records)
     batch = HEADER_SIZE + (_MARKER_BYTES if isinstance(spec, TransactionLoad) else 0)
     return record + batch / spec.batch_records
 
@@ -84,10 +86,10 @@ def _least_records(spec: WriteLoad, processes: int) -> float:
         return spec.rate * (spec.warm_up + spec.seconds + SETTLED_WITHIN)
     if isinstance(spec, LibraryLoad):
         return spec.records + CALL
-    if isinstance(spec, EndToEndLoad) and spec.records:
-        return spec.records + spec.rate * spec.warm_up
-    filling = spec.max_bytes / spec.record_bytes / (1 - _WARM_UP_SHARE)
-    return filling + processes * spec.batch_records / _WARM_UP_SHARE
+    if isinstance(spec, ProduceLoad) and spec.records:
+        return spec.records + spec.rate * spec.batch_records * spec.warm_up
+    filling = spec.max_bytes / spec.record_bytes / (1 - WARM_UP_SHARE)
+    return filling + processes * spec.batch_records / WARM_UP_SHARE
 
 
 class Allowance:
@@ -99,7 +101,7 @@ class Allowance:
 
     def __init__(self, spec: WriteLoad) -> None:
         total = spec.allowed_records or sys.maxsize
-        self._left = int(_WARM_UP_SHARE * total)
+        self._left = int(WARM_UP_SHARE * total)
         self._for_measurement = total - self._left
         self.is_spent = False
 

@@ -51,7 +51,7 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
             "acks": spec.acks,
             "compression.type": spec.compression,
             "linger.ms": 5,
-            "batch.size": spec.batch_bytes,
+            "batch.size": spec.batch_bytes or 1_000_000,
             "queue.buffering.max.messages": 1_000_000,
             "delivery.report.only.error": True,
             "message.timeout.ms": int(spec.drain * 1000),
@@ -66,7 +66,7 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
     control.wait_for_go()
     cpu = time.process_time()
     now = time.perf_counter()
-    warm_end, end = now + spec.warm_up, float("inf")
+    warm_end, end = now + (0 if spec.records else spec.warm_up), float("inf")
     started = 0.0
     number = warm = queued = 0
     while now < end and not control.stopped:
@@ -74,12 +74,12 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
             allowance.end_warm_up()
             producer.flush(_CLOSE_WAIT)
             started = time.perf_counter()
-            end, warm = started + spec.seconds, queued
+            end, warm = end if spec.records else started + spec.seconds, queued
         if not allowance.take(chunk):
             if started:
                 break
             continue
-        values = next(calls)
+        values = next(calls)[: spec.records - queued if spec.records else None]
         messages = [{"value": v} for v in values]
         partition = own[number % len(own)]
         taken = producer.produce_batch(
@@ -102,7 +102,7 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
                 bytes=result.bytes,
                 failed=failed,
             )
-        if spec.max_bytes and result.bytes >= spec.max_bytes:
+        if 0 < spec.max_bytes <= result.bytes or 0 < spec.records <= queued:
             break
     result.notes += allowance.notes
     if left := producer.flush(_CLOSE_WAIT):

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import math
 import random
 import selectors
 import time
 from collections import Counter
+from itertools import islice
 
 import pegel
 from pegel.config import Compression
@@ -20,7 +23,8 @@ from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
-from pegel_bench.load.spec import LoadResult, ProduceLoad, reason_of
+from pegel_bench.load.selector import exact_selector
+from pegel_bench.load.spec import LoadResult, ProduceLoad, reason_of, records_in
 from pegel_bench.load.values import Values
 from pegel_bench.load.verification import check
 from pegel_bench.processes import total_cpu_seconds
@@ -32,6 +36,15 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
     return _OwnProduce(spec, control).run()
 
 
+def _batch_bytes(spec: ProduceLoad, call: list[bytes]) -> int:
+    call_bytes = sum(record_sizes(call, None, None))
+    if not spec.batch_bytes:
+        return max(16 * 1024, call_bytes)
+    # A full batch contains exactly one call, without part of the next.
+    is_full = spec.batch_records == records_in(spec.batch_bytes, spec.record_bytes)
+    return call_bytes if is_full else spec.batch_bytes
+
+
 class _OwnProduce:
     def __init__(self, spec: ProduceLoad, control: Control) -> None:
         self._spec, self._control = spec, control
@@ -40,10 +53,12 @@ class _OwnProduce:
         self._ledger = Ledger()
         self._errors: dict[str, int] = {}
         self._allowance = Allowance(spec)
-        self._calls = Values(spec).endless_batches(random.Random(spec.seed), spec.batch_records)
-        # A batch contains exactly one call, without part of the next: brokers accept no larger
-        # ones.
-        self._call_bytes = sum(record_sizes(next(self._calls), None, None))
+        self._rng = random.Random(spec.seed)
+        self._calls = Values(spec).endless_batches(self._rng, spec.batch_records)
+        if spec.rate and spec.payload_file:  # a call with fewer lines would lower the rate
+            lines = Values(spec).endless(self._rng)
+            self._calls = iter(lambda: list(islice(lines, spec.batch_records)), None)
+        self._batch_bytes = _batch_bytes(spec, next(self._calls))
         self._measuring = False
         self._broker_cpu = 0.0
         self._started = self._last_answer = 0.0
@@ -70,6 +85,8 @@ class _OwnProduce:
         return result
 
     def _loop_factory(self) -> asyncio.AbstractEventLoop:
+        if self._spec.rate > 0 and self._spec.producers > 1:  # select() takes only a few sockets
+            return asyncio.SelectorEventLoop(exact_selector())
         if self._spec.rate > 0:
             # The only selector whose timeouts are exact to a microsecond.
             return asyncio.SelectorEventLoop(selectors.SelectSelector())
@@ -82,31 +99,36 @@ class _OwnProduce:
     async def _work(self) -> None:
         spec = self._spec
         compression: Compression = spec.compression  # type: ignore[assignment]
-        async with (
-            pegel.AsyncClient(spec.bootstrap, **access()) as client,
-            client.producer(
-                acks=spec.client_acks,
-                compression=compression,
-                batch_bytes=max(16 * 1024, self._call_bytes),
-                delivery_timeout=spec.drain,
-            ) as producer,
-        ):
+        async with contextlib.AsyncExitStack() as stack:
+            producers: list[Producer] = []
+            for _ in range(spec.producers):
+                client = pegel.AsyncClient(spec.bootstrap, **access())
+                await stack.enter_async_context(client)
+                producer = client.producer(
+                    acks=spec.client_acks,
+                    compression=compression,
+                    batch_bytes=self._batch_bytes,
+                    linger_ms=spec.linger_ms,
+                    delivery_timeout=spec.drain,
+                )
+                producers.append(await stack.enter_async_context(producer))
             if spec.rate > 0:
-                await self._open_loop(producer)
+                await self._open_loop(producers)
             else:
-                await self._closed_loop(producer)
+                await self._closed_loop(producers)
             if spec.acks >= 0:
-                await producer.flush()
+                await asyncio.gather(*(producer.flush() for producer in producers))
                 await asyncio.to_thread(self._await_replicas)
 
-    async def _closed_loop(self, producer: Producer) -> None:
+    async def _closed_loop(self, producers: list[Producer]) -> None:
         spec = self._spec
-        now = time.perf_counter()
-        self._warm_end, self._end = now + spec.warm_up, float("inf")
+        self._warm_end = time.perf_counter() + (0 if spec.records else spec.warm_up)
+        self._end = math.inf
         writers = [
             asyncio.create_task(self._write(producer, p))
-            for p in spec.own_partitions
             for _ in range(spec.in_flight * spec.connections)
+            for producer in producers
+            for p in spec.own_partitions
         ]
         await asyncio.gather(*writers)
         self._result.notes += self._allowance.notes
@@ -125,16 +147,17 @@ class _OwnProduce:
         spec = self._spec
         if (now >= self._warm_end or self._allowance.is_spent) and not self._measuring:
             self._begin(now)
-            self._end = now + spec.seconds
+            self._end = math.inf if spec.records else now + spec.seconds
         self._tick(now)
-        enough = spec.max_bytes and self._result.bytes >= spec.max_bytes
+        enough = 0 < spec.max_bytes <= self._result.bytes or 0 < spec.records <= self._result.sent
         return bool(now >= self._end or enough or self._allowance.is_spent or self._control.stopped)
 
-    async def _open_loop(self, producer: Producer) -> None:
+    async def _open_loop(self, producers: list[Producer]) -> None:
         spec = self._spec
         start = time.perf_counter() + 0.005
         warm_count = int(spec.warm_up * spec.rate)
-        count = warm_count + max(1, int(spec.seconds * spec.rate))
+        calls = math.ceil(spec.records / spec.batch_records) or int(spec.seconds * spec.rate)
+        count = warm_count + max(1, calls)
         tasks: set[asyncio.Task[None]] = set()
         own = spec.own_partitions
         for number in range(count):
@@ -148,8 +171,10 @@ class _OwnProduce:
                 self._begin(due)
             if self._measuring:
                 self._behind.add(max(0.0, time.perf_counter() - due))
+            # Each producer goes through all partitions, and begins with a different one.
+            turn, sender = divmod(number, len(producers))
             task = asyncio.create_task(
-                self._send(producer, own[number % len(own)], due, self._measuring)
+                self._send(producers[sender], own[(turn + sender) % len(own)], due, self._measuring)
             )
             tasks.add(task)
             task.add_done_callback(tasks.discard)
@@ -169,17 +194,14 @@ class _OwnProduce:
     async def _send(self, producer: Producer, partition: int, due: float, measured: bool) -> None:
         spec, result = self._spec, self._result
         values = next(self._calls)
+        if measured and spec.records:
+            values = values[: spec.records - result.sent]
         count = len(values)
         if measured:
             result.requests += 1
             result.sent += count
         try:
-            if count == 1:
-                where = await producer.send(spec.topic, values[0], partition=partition)
-                offsets = [(where.offset, 1)]
-            else:
-                done = await producer.send_many(spec.topic, values, partition=partition)
-                offsets = [(r.first_offset, r.count) for r in done.ranges]
+            ranges = await self._call(producer, partition, values)
         except PegelError as error:
             name = reason_of(error)
             self._errors[name] = self._errors.get(name, 0) + 1
@@ -188,19 +210,32 @@ class _OwnProduce:
                 self._latencies.give_up(due)
             return
         now = time.perf_counter()
-        if spec.acks:
-            for offset, records in offsets:
-                if offset < 0:  # a duplicate, whose offset is unknown
-                    continue
-                self._ledger.add(partition, offset, records)
-            if measured:
-                result.acknowledged += count
-                self._latencies.add(now - due)
-        else:
-            self._unacknowledged[partition] += count
+        for written_to, offset, records in ranges:
+            if not spec.acks:
+                self._unacknowledged[written_to] += records
+            elif offset >= 0:  # the offset of a duplicate is unknown
+                self._ledger.add(written_to, offset, records)
+        if measured and spec.acks:
+            result.acknowledged += count
+            self._latencies.add(now - due)
         if measured:
             result.bytes += sum(map(len, values))
             self._last_answer = now
+
+    async def _call(
+        self, producer: Producer, partition: int, values: list[bytes]
+    ) -> list[tuple[int, int, int]]:
+        """Return where the records went: (partition, first offset, count). Raises PegelError."""
+        spec = self._spec
+        if spec.keys:
+            keys = [b"%d" % key for key in self._rng.choices(range(spec.keys), k=len(values))]
+            done = await producer.send_many(spec.topic, values, keys=keys)
+        elif len(values) > 1:
+            done = await producer.send_many(spec.topic, values, partition=partition)
+        else:
+            where = await producer.send(spec.topic, values[0], partition=partition)
+            return [(partition, where.offset, 1)]
+        return [(each.partition, each.first_offset, each.count) for each in done.ranges]
 
     def _begin(self, now: float) -> None:
         self._measuring = True

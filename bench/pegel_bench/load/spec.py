@@ -118,44 +118,53 @@ class ProduceLoad(WriteLoad):
     """Produce requests, timed until their acknowledgement.
 
     Attributes:
-        batch_bytes: librdkafka's batch.size; the other drivers send ``batch_records`` at once.
+        batch_bytes: the limit for the batches that a client forms; 0: the driver's default.
         in_flight: unanswered requests per connection, in a closed loop.
         connections: connections to each leader.
         client_settings: for librdkafka, by its own names; they override those of the load.
         json_values: values are JSON events of varying length, like real traffic.
         payload_file: its lines are the values.
         longest_value_bytes: the longest of these lines, whose mean is ``record_bytes``.
+        records: end after this many instead of ``seconds``, unless this is 0; not for "raw". Only
+            an open loop then has a warm-up.
+        producers, keys, linger_ms: for "pegel". ``keys`` counts the different keys; 0: none.
     """
 
-    batch_bytes: int = 1_000_000
+    batch_bytes: int = 0
     in_flight: int = 5
     connections: int = 1
     client_settings: dict[str, str] = field(default_factory=dict)
     json_values: bool = False
     payload_file: str = ""
     longest_value_bytes: int = 0
+    records: int = 0
+    producers: int = 1
+    keys: int = 0
+    linger_ms: float = 0.0
+
+    def for_worker(self, worker: int, workers: int) -> Self:
+        return replace(
+            super().for_worker(worker, workers),
+            records=len(range(worker, self.records, workers)),
+            producers=len(range(worker, self.producers, workers)) or 1,
+        )
 
 
 @dataclass(kw_only=True)
 class EndToEndLoad(ProduceLoad):
     """Records that are also timed until a consumer has them.
 
-    The driver "raw" uses only the first of these fields, and "pegel" uses the others.
+    The driver "raw" uses only the first of these fields, and "pegel" uses the others. Only "pegel"
+    has a closed loop, in which an ``in_flight`` of 0 leaves the limit to the producer's buffer.
 
     Attributes:
         reader_each: one consumer per partition instead of per leader.
-        records: end after this many records instead of ``seconds``, unless this is 0.
-        keys: the number of different keys; 0: records have none.
         groups, members: consumer groups, and the members of each; 0: a consumer without a group.
         allowed_bytes: the most that the log may have to store; 0 means no limit.
         is_compacted: whether the topic may drop records whose key is written again.
     """
 
     reader_each: bool = False
-    producers: int = 1
-    records: int = 0
-    keys: int = 0
-    linger_ms: float = 0.0
     groups: int = 0
     members: int = 1
     allowed_bytes: int = 0

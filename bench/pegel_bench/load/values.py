@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import random
 from collections.abc import Iterator, Sequence
-from itertools import accumulate, cycle
+from itertools import accumulate, chain, cycle
 
 from pegel_bench.load.payloads import payloads_in
 from pegel_bench.load.spec import ProduceLoad
@@ -27,12 +27,6 @@ def values_of(rng: random.Random, records: int, record_bytes: int) -> list[bytes
     return [rng.randbytes(half) + text for _ in range(records)]
 
 
-def endless_values(rng: random.Random, record_bytes: int) -> Iterator[bytes]:
-    """Values for a client that forms its own batches."""
-    unique = min(_UNIQUE_BYTES // record_bytes, _UNIQUE_RECORDS_MAX)
-    return cycle(values_of(rng, max(unique, 1), record_bytes))
-
-
 class Values:
     """Draws the values of a load's batches: random ones, JSON events, or lines of the user's file.
 
@@ -50,6 +44,10 @@ class Values:
         if self._lines:
             return _fitting(rng.choices(self._lines, k=records), records * self._record_bytes)
         return self._generate(rng, records, self._record_bytes)
+
+    def endless(self, rng: random.Random) -> Iterator[bytes]:
+        """Values for a client that forms its own batches."""
+        return chain.from_iterable(self.endless_batches(rng, 1))
 
     def endless_batches(self, rng: random.Random, records: int) -> Iterator[list[bytes]]:
         """Batches for a client, drawn in advance so that drawing them is not measured."""

@@ -48,9 +48,11 @@ def show(console: Console, report: Report) -> None:
 
 def _show_fixed_loads(console: Console, report: Report) -> None:
     setup = report.setup
+    size = setup["batch_bytes"]
+    batch = f"{size / 1024:,.4g} KiB" if size else f"{listed(setup['batch_records'])} records"
     _show_bars(
         console,
-        f"Throughput in batches of {setup['batch_bytes'] / 1024:,.4g} KiB (more is better)",
+        f"Throughput in batches of {batch} (more is better)",
         list(_bars(report, "throughput", MEGABYTES, _rates)),
     )
     _show_bars(

@@ -41,7 +41,7 @@ def conditions(report: Report) -> str:
 
 def limited_latency(report: Report) -> str:
     """Which latency the limit of ``--find-rate`` applies to, in one sentence."""
-    if "producers" in report.setup:  # only end-to-end has them
+    if report.setup.get("preset") == "end-to-end":
         return "Latency is the time until a consumer has a record."
     return (
         "Latency is the time until the acknowledgement; with acks=0, until a consumer has a record."

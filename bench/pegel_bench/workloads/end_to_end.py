@@ -17,7 +17,7 @@ def end_to_end(
     for target in bench.targets:
         first = replace(ProduceLoad.like(spec), connections=spec.producers, payload_file="")
         bench.warm(target, replace(first, bootstrap=target.bootstrap))
-    rate = f"{spec.rate:,.10g}/s" if spec.rate else "unlimited"
+    rate = f"{spec.rate * spec.batch_records:,.10g}/s" if spec.rate else "unlimited"
     for driver in drivers:
         for mode in acks:
             case: dict[str, object] = {"acks": mode, "rate": rate}

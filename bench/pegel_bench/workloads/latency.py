@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import TypeVar
 
 from pegel_bench.bench import Bench
 from pegel_bench.load.spec import EndToEndLoad, ProduceLoad
 from pegel_bench.workloads.throughput import ACKS
+
+_Load = TypeVar("_Load", bound=ProduceLoad)
 
 
 def latency(
@@ -35,28 +38,28 @@ def latency(
     for driver in drivers:
         for mode, rate in loads:
             load = EndToEndLoad.like(spec) if mode == "open" and "0" in acks else spec
+            load = paced(load, mode, rate)
             for ack in (ack for ack in acks if ack != "0" or mode == "open"):
                 case: dict[str, object] = {"mode": _text(mode, rate, spec), "acks": ack}
                 if len(drivers) > 1:
                     case["client"] = driver
-                # One request at a time in total: with a single partition, there is a single
-                # connection.
-                partitions = 1 if mode == "one" else spec.partitions
-                connections = 1 if mode == "one" else spec.connections
                 for number, target in bench.turns():
-                    with bench.topic(target, partitions) as topic:
+                    with bench.topic(target, load.partitions) as topic:
                         one = replace(
                             load,
                             bootstrap=target.bootstrap,
                             topic=topic,
-                            partitions=partitions,
-                            connections=connections,
                             acks=ACKS[ack],
                             driver=driver,
-                            rate=rate,
-                            in_flight=spec.in_flight if mode == "pipelined" else 1,
                         )
                         bench.add(bench.measure(target, one, dict(case), "latency", number))
+
+
+def paced(load: _Load, mode: str, rate: float) -> _Load:
+    """The load in the mode "open", "one" or "pipelined"; only the first has a ``rate``."""
+    if mode == "one":  # one request in total: a single partition has a single connection
+        load = replace(load, partitions=1, connections=1)
+    return replace(load, rate=rate, in_flight=load.in_flight if mode == "pipelined" else 1)
 
 
 def _text(mode: str, rate: float, spec: ProduceLoad) -> str:

@@ -18,13 +18,13 @@ _SYNONYMS = {"metadata.broker.list": "bootstrap.servers", "sasl.mechanisms": "sa
 
 @dataclass(frozen=True, slots=True, repr=False)
 class ClientProperties:
-    """``login`` is for ``credentials_of``; ``unused`` names the settings that have no effect."""
+    """``login`` is for ``credentials_of``; ``unused`` has the settings that have no effect."""
 
     bootstrap: str = ""
     client_id: str = ""
     login: dict[str, str] = field(default_factory=dict)
     tls: Tls | None = None
-    unused: list[str] = field(default_factory=list)
+    unused: dict[str, str] = field(default_factory=dict)
 
 
 def read_client_properties(path: str) -> ClientProperties:
@@ -39,7 +39,7 @@ def read_client_properties(path: str) -> ClientProperties:
         client_id=settings.pop("client.id", ""),
         login=_take_login(settings) if protocol.startswith("SASL") else {},
         tls=_take_tls(settings) if protocol.endswith("SSL") else None,
-        unused=sorted(settings),
+        unused=dict(sorted(settings.items())),
     )
 
 

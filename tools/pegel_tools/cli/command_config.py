@@ -16,40 +16,66 @@ if TYPE_CHECKING:
 
 
 class _CommandConfig(ConnectionOption):
+    def __init__(self, *args: Any, **attributes: Any) -> None:
+        file = click.Path(exists=True, dir_okay=False)
+        super().__init__(*args, type=file, is_eager=True, expose_value=False, **attributes)
+
     def handle_parse_result(
         self, ctx: click.Context, opts: Mapping[str, Any], args: list[str]
     ) -> tuple[Any, list[str]]:
         path, rest = super().handle_parse_result(ctx, opts, args)
         if isinstance(path, str) and not ctx.resilient_parsing:
-            found = ctx.meta[__name__] = self._read(ctx, path)
             assert isinstance(opts, dict)
-            if found.bootstrap:
-                # As a default, it would lose against PEGEL_BOOTSTRAP, which may be another cluster.
-                opts.setdefault("bootstrap", found.bootstrap)
-            elif "bootstrap" not in opts and not os.environ.get("PEGEL_BOOTSTRAP"):
-                problem = f"{path} has no bootstrap.servers: add them, or give --bootstrap"
-                raise click.BadParameter(problem, ctx, self)
+            found = self._read(ctx, path)
+            self._apply(ctx, opts, path, found)
+            if found.unused:
+                echo(f"pegel: {path}: without effect here: {', '.join(found.unused)}", err=True)
         return path, rest
+
+    def _apply(
+        self, ctx: click.Context, opts: dict[str, Any], path: str, found: ClientProperties
+    ) -> None:
+        ctx.meta[__name__] = found
+        if found.bootstrap:
+            # As a default, it would lose against PEGEL_BOOTSTRAP, which may be another cluster.
+            opts.setdefault("bootstrap", found.bootstrap)
+        elif "bootstrap" not in opts and not os.environ.get("PEGEL_BOOTSTRAP"):
+            problem = f"{path} has no bootstrap.servers: add them, or give --bootstrap"
+            raise click.BadParameter(problem, ctx, self)
 
     def _read(self, ctx: click.Context, path: str) -> ClientProperties:
         from pegel_tools.cli.client_properties import read_client_properties
 
         try:
-            found = read_client_properties(path)
+            return read_client_properties(path)
         except (OSError, ValueError) as error:
             raise click.BadParameter(f"{path}: {error}", ctx, self) from None
-        if found.unused:
-            echo(f"pegel: {path}: without effect here: {', '.join(found.unused)}", err=True)
-        return found
+
+
+class ProducerConfig(_CommandConfig):
+    """A file that also has a producer's settings; ``options`` names the option for each of them."""
+
+    def __init__(self, *args: Any, options: Mapping[str, str], **attributes: Any) -> None:
+        super().__init__(*args, **attributes)
+        self._options = options
+
+    def _apply(
+        self, ctx: click.Context, opts: dict[str, Any], path: str, found: ClientProperties
+    ) -> None:
+        for setting, name in self._options.items():
+            if setting in found.unused:
+                opts.setdefault(name, found.unused.pop(setting).strip())
+        if found.bootstrap or found.login or found.tls:
+            if "command_config" in opts:
+                problem = f"{path} also says how to connect: leave --command-config out"
+                raise click.BadParameter(problem, ctx, self)
+            super()._apply(ctx, opts, path, found)
 
 
 command_config_option = click.option(
     "-F",
     "--command-config",
     cls=_CommandConfig,
-    type=click.Path(exists=True, dir_okay=False),
-    is_eager=True,
-    expose_value=False,
     help="A client.properties file with the brokers, SASL and TLS settings, as for Kafka's scripts "
     "or kcat. Options override the file, and the file overrides variables.",
 )

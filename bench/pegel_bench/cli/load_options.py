@@ -1,0 +1,148 @@
+"""The one set of options that describes a load. Each preset gives them defaults of its own."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import click
+
+from pegel_bench.cli.arguments import option
+from pegel_bench.cli.shared import RECORD_BYTES, ClientChoice, Delayed, Generated, Shared
+from pegel_bench.options import Amount, ListOf, numbers
+from pegel_tools.cli.command_config import ProducerConfig
+from pegel_tools.cli.value_types import Number
+
+# A search takes about ten steps for each mode, so they are shorter than other measurements.
+STEP_SECONDS, STEP_WARM_UP = 2.0, 0.5
+UNLIMITED = 0.0
+# The settings of Kafka's producer, and the options that they stand for.
+_PRODUCER_SETTINGS = {
+    "acks": "acks",
+    "batch.size": "batch_bytes",
+    "compression.type": "compression",
+    "linger.ms": "linger_ms",
+}
+
+
+class _Rate(Number):
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> float:
+        return UNLIMITED if float(value) == -1 else super().convert(value, param, ctx)
+
+
+class _Records(Shared, heading="Records and batches"):
+    record_bytes: list[int] = option(
+        type=ListOf(RECORD_BYTES), default=100, metavar="N,…", help="Sizes of the values."
+    )
+    payload: str = option(
+        type=click.Choice(["random", "json"]),
+        default="random",
+        help="Generated values: half random bytes and half text, or JSON events whose sizes vary "
+        "by a quarter around --record-bytes.",
+    )
+    payload_file: str | None = option(
+        type=click.Path(exists=True, dir_okay=False),
+        help="Each value is a random line of this file.",
+    )
+    keys: int = option(
+        type=click.IntRange(0, 10**18),
+        default=0,
+        help="Number of different keys, chosen at random; 0: none.",
+    )
+    batch_bytes: int | None = option(
+        type=click.IntRange(min=1),
+        help="Size of each batch. At a fixed rate, Pegel's client takes this as the limit, and "
+        "sends what has arrived within --linger-ms.",
+    )
+    batch_records: int | None = option(
+        type=click.IntRange(min=1), help="Records that are sent together, instead of --batch-bytes."
+    )
+    linger_ms: float = option(
+        type=Number(0, 10_000),
+        default=0.0,
+        metavar="MS",
+        help="How long a producer waits to fill a batch; librdkafka's default is 5.",
+    )
+
+
+class _Clients(ClientChoice, heading="Clients"):
+    producers: int = option(
+        type=click.IntRange(1, 1000), default=1, help="Producers, each with its own connections."
+    )
+    connections: int = option(
+        type=click.IntRange(1, 10_000),
+        default=1,
+        help="Connections to each leader. Pegel's client has one, and multiplies --in-flight.",
+    )
+    in_flight: int | None = option(
+        type=click.IntRange(1, 1000), help="Requests in flight per connection, if pipelined."
+    )
+    groups: int = option(
+        type=click.IntRange(0, 1000),
+        default=0,
+        help="Consumer groups, which all read and commit every record.",
+    )
+    members: int = option(type=click.IntRange(1, 1000), default=1, help="Consumers in each group.")
+
+    @classmethod
+    def add_untyped(cls, function: Callable[..., None]) -> Callable[..., None]:
+        return click.option(
+            "--producer-config",
+            cls=ProducerConfig,
+            options=_PRODUCER_SETTINGS,
+            help=f"Like --command-config, and also takes {', '.join(_PRODUCER_SETTINGS)} from the "
+            "file, which need not name a cluster.",
+        )(super().add_untyped(function))
+
+
+class _Limits(Shared, heading="Limits"):
+    max_p99_ms: float | None = option(
+        type=Amount("ms", min=0, min_open=True),
+        metavar="MS",
+        help="Exit with code 3 if the 99th percentile of a mode's latency is higher.",
+    )
+    find_rate: bool = option(
+        is_flag=True,
+        help="Find the highest rate that each mode sustains within --max-p99-ms. The search "
+        f"begins at --rate, and each step lasts {STEP_SECONDS:g} s unless you give --seconds.",
+    )
+    min_mb_per_s: float | None = option(
+        type=Amount("MB/s", min=0, min_open=True),
+        metavar="MB/S",
+        help="Exit with code 3 if a mode has a lower throughput.",
+    )
+    min_records_per_s: float | None = option(
+        type=Amount("records/s", min=0, min_open=True),
+        metavar="N",
+        help="Exit with code 3 if a mode writes fewer records.",
+    )
+
+
+class LoadOptions(Generated, _Records, _Clients, _Limits, Delayed):
+    acks: str = option(default="0,1,all", metavar="0,1,all", help="Values of acks to measure.")
+    partitions: str = option(type=str, default=3, metavar="N,…", help="Numbers of partitions.")
+    rate: list[float] | None = option(
+        type=ListOf(_Rate(min=0.1)),
+        metavar="N,…",
+        help="Records per second, of all producers together; `latency` counts requests. "
+        "-1 is as fast as possible.",
+    )
+    modes: str = option(
+        "--mode",
+        default="open",
+        metavar="MODE,…",
+        help="open: send at --rate, whatever happens. one: send the next request after the "
+        "response. pipelined: keep --in-flight requests in flight.",
+    )
+    details: bool = option(is_flag=True, help="Always print tables with all figures, not bars.")
+    records: int | None = option(
+        type=click.IntRange(min=1),
+        help="End after this many records, instead of --seconds. Only a fixed rate then has a "
+        "warm-up.",
+    )
+
+    @property
+    def partition_counts(self) -> list[int]:
+        return numbers(self.partitions, "--partitions")

@@ -1,0 +1,294 @@
+"""The options that several commands have."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from pegel_bench.cli.arguments import Options, option
+from pegel_bench.options import (
+    DRIVERS,
+    METRICS_PORT,
+    Amount,
+    OutputFile,
+    bootstrap_source,
+    choices,
+    given,
+    how_to_start_own,
+    typed,
+)
+from pegel_tools.cli.login import login_options
+from pegel_tools.cli.options import parse_settings, tls_options
+from pegel_tools.cli.value_types import SECONDS, Number, WholeNumber
+
+if TYPE_CHECKING:
+    from pegel_bench.load.spec import ProduceLoad
+
+RECORD_BYTES = WholeNumber(1, 16_000_000)
+# As between continents; the brokers' default timeouts are not meant for more.
+_DELAY_MS_MAX = 100
+# These choose what is shown, so they are no part of a report's set-up.
+_NOT_SETUP = {"client_set", "details", "listed", "markdown_file", "picture_file", "rows"}
+
+
+class _Megabytes(Number):
+    name = "number of megabytes"
+
+
+class _Clusters(Options, heading="Clusters"):
+    bootstrap: str | None = option(
+        "-b",
+        "--bootstrap",
+        envvar="PEGEL_BOOTSTRAP",
+        metavar="HOST:PORT,…",
+        help="Measure this cluster, Pegel or Kafka. Also from PEGEL_BOOTSTRAP. "
+        "[default: start one]",
+    )
+    budget: float | None = option(
+        type=_Megabytes(min=0.1),
+        metavar="MB",
+        help="Limit for the data of one measurement, before replication. The bench never takes "
+        "more than half of the free disk space.  "
+        "[default: a quarter of that space, divided by the replicas]",
+    )
+    compare: tuple[str, ...] = option(
+        multiple=True,
+        metavar="kafka|NAME=HOST:PORT",
+        help="Alternate with this cluster (A B B A …). kafka starts Apache Kafka here, "
+        "which needs java and mvn. May be repeated.",
+    )
+    brokers: int = option(
+        type=click.IntRange(1, 99),
+        default=3,
+        help="Number of brokers of each cluster started here.",
+    )
+    replication: int | None = option(
+        type=click.IntRange(1, 99),
+        help="Replicas per partition.  [default: 3, or the number of brokers if less]",
+    )
+    min_insync: int | None = option(
+        type=click.IntRange(1, 99),
+        help="min.insync.replicas of the topics.  [default: 2, or 1 with one replica]",
+    )
+    sync: bool = option(
+        is_flag=True,
+        help="Sync each write to disk (flush.messages=1), and show the disk's flush time if the "
+        "brokers are started here.",
+    )
+    topic_config: tuple[str, ...] = option(
+        multiple=True,
+        metavar="KEY=VALUE",
+        help="Setting of the topics, such as segment.bytes=10000000.",
+    )
+    settings: tuple[str, ...] = option(
+        "--set", multiple=True, metavar="KEY=VALUE", help="Setting of Pegel brokers started here."
+    )
+    kafka_settings: tuple[str, ...] = option(
+        "--kafka-set",
+        multiple=True,
+        metavar="KEY=VALUE",
+        help="Setting of Apache Kafka brokers started here.",
+    )
+    kafka_heap: str = option(default="1g", help="Heap of each JVM.")
+    timeout: float = option(
+        type=SECONDS, default=10.0, metavar="SECONDS", help="Maximum time to wait for the cluster."
+    )
+
+
+class _Results(Options, heading="Results"):
+    rounds: int | None = option(
+        type=click.IntRange(1, 1000), help="Number of rounds.  [default: 1; 3 with --compare]"
+    )
+    seed: int = option(type=int, default=0, help="Seed of record values.")
+    as_json: bool = option("--json", is_flag=True, help="Print one JSON document, not a table.")
+    costs: bool = option(
+        is_flag=True,
+        help="Afterwards, repeat the load under perf and strace, if installed, to show the "
+        "CPU time and the system calls of the brokers started here.",
+    )
+    csv_file: str | None = option(
+        "--csv", type=OutputFile(), metavar="FILE", help="Write one line per measurement."
+    )
+    html_file: str | None = option(
+        "--html", type=OutputFile(), metavar="FILE", help="Write a page with plots."
+    )
+    prometheus: int | None = option(
+        type=click.IntRange(0, 65535),
+        metavar="PORT",
+        help="Serve the benchmark's metrics on this port while it runs (0 picks one).  "
+        f"[default: {METRICS_PORT}, if it is free]",
+    )
+
+
+class Shared(_Clusters, _Results):
+    """What every run needs. A command may set the fields below, or declare them as options."""
+
+    first_warm_up: float | None = None
+    processes: int = 1
+    delay_ms: float | None = None
+    max_p99_ms: float | None = None
+    min_mb_per_s: float | None = None
+    min_records_per_s: float | None = None
+    picture_file: str | None = None
+    markdown_file: str | None = None
+    at_a_glance: bool = False
+    separate_roles: bool = False
+
+    @classmethod
+    def add_untyped(cls, function: Callable[..., None]) -> Callable[..., None]:
+        return tls_options(login_options(function))
+
+    def setup(self) -> dict[str, Any]:
+        """The command's own options, for the report."""
+        others = _NOT_SETUP | Shared.headings().keys()
+        return {name: getattr(self, name) for name in self.headings() if name not in others}
+
+    @cached_property
+    def topic_settings(self) -> dict[str, str]:
+        """The settings of the topics. Raises click.UsageError if the options conflict."""
+        config = parse_settings(self.topic_config, "--topic-config")
+        if self.sync and config.setdefault("flush.messages", "1") != "1":
+            raise click.UsageError("--sync means flush.messages=1: leave it or --topic-config out")
+        return config
+
+    def allow(self, settings: Mapping[str, str]) -> None:
+        """Let brokers that are started here have these settings, unless the user chose others."""
+        texts = tuple(f"{key}={value}" for key, value in settings.items())
+        self.settings, self.kafka_settings = texts + self.settings, texts + self.kafka_settings
+
+    def refuse_costs(self, command: str) -> None:
+        if self.costs:
+            raise click.UsageError(f"--costs needs a load that can be repeated, unlike {command}")
+
+
+class Delayed(Shared, heading="Clusters"):
+    delay_ms: float | None = option(
+        type=Amount("ms", min=0, max=_DELAY_MS_MAX),
+        metavar="MS",
+        help="Delay each way between the brokers started here, such as 1 for zones or 20 for "
+        "regions. Proxies add it; 0 shows what they cost by themselves.",
+    )
+
+
+class Generated(Shared):
+    """For commands that generate records for some time."""
+
+    seconds: float = option(type=Number(min=0.1), default=3.0, help="Length of each measurement.")
+    warm_up: float = option(
+        type=Number(min=0.0),
+        default=1.0,
+        help="Seconds of load before each measurement, not counted.",
+    )
+    first_warm_up: float | None = option(
+        type=Number(min=0.0),
+        help="Seconds of load before the first measurement of each cluster "
+        "(Apache Kafka's JVMs go on until their rate stops rising).  "
+        "[default: 0; 8 with --compare]",
+    )
+    processes: int = option(
+        type=click.IntRange(1, 64),
+        default=1,
+        help="Number of processes that generate load, if one core is not enough.",
+    )
+    compression: str = option(
+        type=click.Choice(["none", "gzip", "snappy", "lz4", "zstd"], case_sensitive=False),
+        default="none",
+    )
+
+    def load(self, record_bytes: int) -> ProduceLoad:
+        from pegel_bench.load.spec import ProduceLoad
+
+        return ProduceLoad(
+            seed=self.seed,
+            record_bytes=record_bytes,
+            compression=self.compression,
+            seconds=self.seconds,
+            warm_up=self.warm_up,
+        )
+
+
+class OneSize(Generated):
+    record_bytes: int = option(type=RECORD_BYTES, default=100, help="Size of each value.")
+
+
+class ClientChoice(Shared, heading="Clients"):
+    drivers: str = option(
+        "--client",
+        default="raw",
+        metavar=",".join(DRIVERS),
+        help="Client that generates the load: raw (pre-encoded batches over plain sockets, so only "
+        "the broker is measured), pegel, or librdkafka if confluent-kafka is installed.",
+    )
+    client_set: tuple[str, ...] = option(
+        multiple=True,
+        metavar="KEY=VALUE",
+        help="Setting of librdkafka, such as fetch.queue.backoff.ms=10; may be repeated.",
+    )
+
+    @property
+    def clients(self) -> list[str]:
+        return choices(self.drivers, DRIVERS, "--client")
+
+    @property
+    def client_settings(self) -> dict[str, str]:
+        return parse_settings(self.client_set, "--client-set")
+
+    def setup(self) -> dict[str, Any]:
+        settings = self.client_settings
+        return super().setup() | ({"client_settings": settings} if settings else {})
+
+
+def check_shared(options: Shared) -> None:
+    """Raises click.UsageError: an option would be silently ignored."""
+    for name in ("tls_ca", "tls_certificate", "tls_key"):
+        if typed(name) and options.bootstrap is None:
+            option = f"--{name.replace('_', '-')}"
+            raise click.UsageError(
+                f"{option} is for existing clusters (--bootstrap); use --tls here"
+            )
+    if (typed("login_user") or typed("token_file")) and options.bootstrap is None:
+        raise click.UsageError(
+            "a user is only needed for existing clusters (--bootstrap): brokers that are started "
+            "here do not use authentication"
+        )
+    if options.bootstrap is not None:
+        for name, option in (("brokers", "--brokers"), ("settings", "--set")):
+            of_kafka = name == "brokers" and "kafka" in options.compare
+            if given(name) and not of_kafka:
+                raise click.UsageError(
+                    f"{option} is for brokers that are started here, but {bootstrap_source()} "
+                    f"names an existing cluster: leave {option} out, or {how_to_start_own()}"
+                )
+    if "kafka" not in options.compare:
+        for name, option in (("kafka_settings", "--kafka-set"), ("kafka_heap", "--kafka-heap")):
+            if given(name):
+                raise click.UsageError(f"{option} needs --compare kafka")
+        if options.costs and options.bootstrap is not None:
+            raise click.UsageError(
+                f"--costs needs brokers that are started here: {how_to_start_own()}"
+            )
+
+
+def check_delay(options: Shared) -> None:
+    """Raises click.UsageError: the delay cannot be added, or would make a comparison unfair."""
+    if options.delay_ms is None:
+        return
+    if options.bootstrap is not None:
+        raise click.UsageError(
+            f"--delay-ms is for brokers that are started here, but {bootstrap_source()} names an "
+            f"existing cluster: leave --delay-ms out, or {how_to_start_own()}"
+        )
+    if "kafka" in options.compare:
+        raise click.UsageError(
+            "--delay-ms would delay only Pegel's brokers: it cannot be used with --compare kafka"
+        )
+    if options.brokers < 2:
+        raise click.UsageError("--delay-ms is the delay between brokers: it needs at least two")
+    if options.replication == 1:
+        raise click.UsageError(
+            "--delay-ms needs --replication 2 or more: with one replica, no record goes from "
+            "broker to broker"
+        )

@@ -1,0 +1,182 @@
+"""The four presets have one set of options, and each option reaches the brokers."""
+
+import json
+import re
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from click.testing import CliRunner
+
+from dev.support.fake_broker import FakeCluster
+from pegel.protocol.messages.produce import ProduceRequest
+from pegel.protocol.record_batch.batch import decode_batch, iter_batches
+from pegel_bench import cli
+from pegel_bench.cli import load_runs
+from pegel_bench.limits import Limits
+from pegel_bench.load.spec import ProduceLoad
+from pegel_bench.result import Row
+from tests.bench.reports import report
+from tests.bench.running import bench, finished, row_of
+
+PRESETS = ("acks", "throughput", "latency", "end-to-end")
+MANUAL = Path(__file__).parents[2] / "docs/guides/bench.md"
+
+
+@pytest.fixture
+def planned(monkeypatch):
+    """Runs a command line up to the workloads, and keeps what they are given."""
+
+    def plan(line):
+        found = SimpleNamespace(loads=[])
+
+        def run(options, work, about, setup):
+            found.about, found.setup, found.options = about, setup, options
+            work(SimpleNamespace())
+
+        monkeypatch.setattr(cli.records, "run", run)
+        for name in ("throughput", "latency", "end_to_end", "highest_rate"):
+            monkeypatch.setattr(load_runs, name, lambda _, load, *a, **k: found.loads.append(load))
+        result = CliRunner().invoke(cli.bench, line.split(), catch_exceptions=False)
+        found.code, found.output = result.exit_code, " ".join(result.output.split())
+        return found
+
+    return plan
+
+
+@pytest.mark.parametrize("preset", PRESETS)
+@pytest.mark.parametrize(
+    ("option", "field", "value", "client"),
+    [
+        ("--linger-ms 7", "linger_ms", 7, "pegel"),
+        ("--records 7", "records", 7, "pegel"),
+        ("--keys 7", "keys", 7, "pegel"),
+        ("--producers 7", "producers", 7, "pegel"),
+        ("--groups 7", "groups", 7, "pegel"),
+        ("--batch-records 7", "batch_records", 7, "raw"),
+        ("--batch-bytes 900", "batch_records", 7, "raw"),
+        ("--connections 7", "connections", 7, "raw"),
+        ("--payload json", "json_values", True, "raw"),
+        ("--find-rate --max-p99-ms 5 --rate 7", "rate", 7, "raw"),
+    ],
+)
+def test_an_option_shapes_the_load_and_chooses_the_client(
+    planned, preset, option, field, value, client
+):
+    found = planned(f"{preset} {option}")
+    assert getattr(found.loads[0], field) == value
+    assert found.setup["drivers"] == client
+    assert (f"--client pegel, because of {option.split()[0]}" in found.about) == (client == "pegel")
+
+
+@pytest.mark.parametrize(
+    ("line", "released"),
+    [
+        ("acks", {"partitions": 3, "rate": 200.0, "batch_bytes": 16384, "record_bytes": 100}),
+        ("throughput", {"partitions": "1,3", "acks": "0,1,all", "batch_records": 8928}),
+        ("latency --record-bytes 1,2", {"record_bytes": [1, 2], "batch_records": 1}),
+        ("end-to-end --records 5", {"rate": 0.0, "partitions": 3, "linger_ms": 0.0}),
+    ],
+)
+def test_the_setup_keeps_its_released_types(planned, line, released):
+    setup = planned(line).setup
+    assert json.dumps({key: setup[key] for key in released}) == json.dumps(released)
+
+
+def test_only_latency_counts_its_rate_in_requests(planned):
+    for preset, requests in {"latency": 100, "throughput": 10, "end-to-end": 10}.items():
+        assert planned(f"{preset} --rate 100 --batch-records 10").loads[0].rate == requests
+
+
+@pytest.mark.parametrize(
+    ("line", "said"),
+    [
+        ("--client raw --linger-ms 5", "encoded in advance"),
+        ("--batch-bytes 5 --batch-records 5", "either --batch-bytes or"),
+        ("--acks 0 --max-p99-ms 5", "needs a latency"),
+        ("--keys 5 --processes 2", "use all partitions"),
+        ("--records 1 --processes 2", "must not exceed the number of records"),
+        ("--client librdkafka --keys 5", "--keys needs --client pegel"),
+        ("throughput --mode open", "needs a fixed --rate"),
+        ("throughput --mode one --rate 5", "--rate has no effect"),
+        ("throughput --rate 5 --in-flight 5", "--in-flight has no effect"),
+        ("end-to-end --keys 5 --connections 2", "--connections has no effect"),
+        ("latency --mode one --producers 2", "a single producer"),
+    ],
+)
+def test_a_meaningless_combination_is_refused_with_the_reason(planned, line, said):
+    found = planned(line)
+    assert found.code == 2
+    assert said in found.output
+
+
+def test_a_line_that_releases_accepted_still_runs_and_names_the_idle_option(planned):
+    assert "--rate has no effect" in planned("latency --mode one --rate 5").about
+
+
+def test_options_override_the_producers_file_whose_other_settings_are_named(planned, tmp_path):
+    file = tmp_path / "producer.properties"
+    file.write_text("acks=-1\r\nlinger.ms = 9\r\ncompression.type=GZIP \r\nretries=3\r\n")
+    found = planned(f"throughput --linger-ms 2 --producer-config {file}")
+    assert (found.loads[0].linger_ms, found.loads[0].compression) == (2, "gzip")
+    assert (found.options.acks, found.options.bootstrap) == ("-1", None)
+    assert found.output.endswith("without effect here: retries")
+
+
+def test_processes_share_the_records_exactly():
+    load = ProduceLoad(records=10)
+    assert [load.for_worker(n, 3).records for n in range(3)] == [4, 3, 3]
+
+
+def test_throughput_alone_limits_its_own_p99():
+    rows = [Row(target="pegel", workload="throughput", case={"acks": mode}) for mode in "01"]
+    (goal,) = Limits(max_p99_ms=5).goals(report(*rows))
+    assert (goal.where, goal.figure) == ({"acks": "1"}, "p99_ms")
+
+
+def stored(cluster):
+    return [
+        (header, decode_batch(data.records, position))
+        for request in cluster.requests(ProduceRequest)
+        for data in request.topic_data[0].partition_data
+        for position, header in iter_batches(data.records)
+    ]
+
+
+@pytest.mark.ci
+@pytest.mark.process
+async def test_the_manuals_table_translates_a_line_of_kafkas_tool():
+    table = MANUAL.read_text().split("## From `kafka-producer-perf-test`")[1]
+    options = re.findall(r"\| `(--[a-z-]+ [a-z0-9-]+)` \|\n", table)
+    async with FakeCluster() as cluster:
+        line = f"throughput {' '.join(options)} -b {cluster.bootstrap} --json"
+        code, out, err = await finished(await bench(*line.split()))
+    assert code == 0, err
+    assert row_of(out)["verified"]
+    assert {request.acks for request in cluster.requests(ProduceRequest)} == {-1}
+    batches = stored(cluster)
+    assert [len(value) for _, batch in batches for value in batch.values] == [200] * 2000
+    assert {header.codec.name for header, _ in batches} == {"GZIP"}
+    assert 15_000 < max(sum(map(len, batch.values)) for _, batch in batches) <= 16_384
+
+
+@pytest.mark.ci
+@pytest.mark.process
+@pytest.mark.parametrize(
+    "load",
+    [
+        "throughput --acks 0 --producers 2 --batch-records 10",
+        "throughput --acks 1 --rate 5000",
+        "latency --acks all --mode one --partitions 1 --batch-records 10",
+        "end-to-end --acks all --in-flight 1 --batch-records 10",
+    ],
+)
+async def test_exactly_the_records_are_written_with_their_keys(load):
+    preset, *own = load.split()
+    async with FakeCluster() as cluster:
+        line = f"--records 103 --keys 4 --partitions 2 --warm-up 0 -b {cluster.bootstrap} --json"
+        code, out, err = await finished(await bench(preset, *line.split(), *own))
+    assert code == 0, err
+    assert row_of(out)["verified"]
+    keys = [key for _, batch in stored(cluster) for key in batch.keys]
+    assert (len(keys), set(keys)) == (103, {b"0", b"1", b"2", b"3"})
