@@ -10,7 +10,8 @@ from click.testing import CliRunner
 
 from dev.support.fake_broker import FakeCluster
 from pegel.protocol.messages.produce import ProduceRequest
-from pegel.protocol.record_batch.batch import decode_batch, iter_batches
+from pegel.protocol.record_batch.batch import iter_batches
+from pegel.protocol.record_batch.decode import decode_batch
 from pegel_bench import cli
 from pegel_bench.cli import load_runs
 from pegel_bench.limits import Limits

@@ -77,7 +77,8 @@ def bench() -> None:
     pegel bench latency -b host:9092         measures an existing cluster
 
     acks, throughput, latency and end-to-end have the same options, with different defaults. `pegel
-    bench acks --help` lists them, such as --seconds, --linger-ms and --html.
+    bench acks --help` lists them, such as --seconds, --linger-ms and --html. An option that the
+    raw client cannot follow chooses another --client.
 
     The command starts a cluster of its own, unless --bootstrap or PEGEL_BOOTSTRAP names one.
 

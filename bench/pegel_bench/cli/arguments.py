@@ -59,6 +59,8 @@ def command(
         callback = kind.add_untyped(lambda **values: function(kind(**values)))
         for key in reversed(headings):
             attributes = {"show_default": True, **declared[key]["attributes"]}
+            if isinstance(attributes.get("type"), click.IntRange | click.FloatRange):
+                attributes.setdefault("metavar", "N")
             if key in defaults:
                 attributes["default"] = defaults[key]
             flags = declared[key]["flags"] or [flag_of(key)]

@@ -123,8 +123,11 @@ class _Results(Options, heading="Results"):
     )
 
 
-class Shared(_Clusters, _Results):
-    """What every run needs. A command may set the fields below, or declare them as options."""
+class _Defaults:
+    """A command may set these, or declare them as options.
+
+    This is no dataclass: inherited through one base, its fields would hide another base's options.
+    """
 
     first_warm_up: float | None = None
     processes: int = 1
@@ -136,6 +139,10 @@ class Shared(_Clusters, _Results):
     markdown_file: str | None = None
     at_a_glance: bool = False
     separate_roles: bool = False
+
+
+class Shared(_Clusters, _Results, _Defaults):
+    """What every run needs."""
 
     @classmethod
     def add_untyped(cls, function: Callable[..., None]) -> Callable[..., None]:

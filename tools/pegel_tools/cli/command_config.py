@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 
 class _CommandConfig(ConnectionOption):
     def __init__(self, *args: Any, **attributes: Any) -> None:
-        file = click.Path(exists=True, dir_okay=False)
-        super().__init__(*args, type=file, is_eager=True, expose_value=False, **attributes)
+        attributes["type"] = click.Path(exists=True, dir_okay=False)
+        super().__init__(*args, is_eager=True, expose_value=False, **attributes)
 
     def handle_parse_result(
         self, ctx: click.Context, opts: Mapping[str, Any], args: list[str]
