@@ -8,21 +8,25 @@ from pegel_controller.metadata.features import (
     GROUPS,
     SHARE_GROUPS,
     SUPPORTED,
-    extension_abilities,
+    extension_features,
     level_of,
 )
 
 # The highest level of each feature that a broker supports.
-Abilities = tuple[tuple[str, int], ...]
+SupportedFeatures = tuple[tuple[str, int], ...]
 
 
-def supported_features(*, has_extension: bool = False) -> Abilities:
+def supported_features(*, has_extension: bool = False) -> SupportedFeatures:
     """Return the highest level of each feature that this broker supports.
 
     ``has_extension`` is true if an add-on extends the metadata.
     """
     groups = ((name, SUPPORTED[name].highest) for name in (GROUPS, SHARE_GROUPS))
-    return (*transactions.abilities(), *groups, *extension_abilities(has_extension=has_extension))
+    return (
+        *transactions.supported_features(),
+        *groups,
+        *extension_features(has_extension=has_extension),
+    )
 
 
 def consumer_groups_offered(image: MetadataImage) -> bool:

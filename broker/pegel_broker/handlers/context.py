@@ -8,7 +8,7 @@ from dataclasses import InitVar, dataclass, field
 from typing import Protocol, TypeVar, cast
 
 from pegel.runtime import World
-from pegel_broker.coordinator.feature_levels import Abilities, supported_features
+from pegel_broker.coordinator.feature_levels import SupportedFeatures, supported_features
 from pegel_broker.coordinator.group.lost_records import LostRecords
 from pegel_broker.coordinator.group.sessions import MemberConnections
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
@@ -79,7 +79,7 @@ class Broker:
     # The authorizer; None if there is none, so that everybody may do everything.
     authorizer: BrokerAuthorizer | None = None
     quotas: ClientQuotas = field(default_factory=lambda: ClientQuotas(Windows()))
-    supported_features: Abilities = field(default_factory=supported_features)
+    supported_features: SupportedFeatures = field(default_factory=supported_features)
     # Internal topics that are being created, by name.
     creating: dict[str, asyncio.Future[None]] = field(default_factory=dict)
     # When active brokers were fenced, by this node's monotonic clock.

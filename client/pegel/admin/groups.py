@@ -38,7 +38,7 @@ from pegel.errors import (
     left_out,
     to_error_code,
 )
-from pegel.monitoring.lag import Readable, reads_whole_topics
+from pegel.monitoring.lag import Watermarks, reads_whole_topics
 from pegel.monitoring.leaders import Leader, leaders_in
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.delete_groups import DeleteGroupsRequest, DeleteGroupsResponse
@@ -446,10 +446,10 @@ class GroupAdmin(AdminBase):
             list_offsets(self._cluster, dict.fromkeys(led, EARLIEST), timeout=wait),
             list_offsets(self._cluster, dict.fromkeys(led, LATEST), timeout=wait),
         )
-        readable = {tp: Readable(starts[tp].offset, ends[tp].offset) for tp in led}
+        watermarks = {tp: Watermarks(starts[tp].offset, ends[tp].offset) for tp in led}
         positions = {tp: one.offset for tp, one in committed.items()}
         unread, error = await find_unread(
-            self._cluster, positions, readable, leaders, with_ages=seconds, timeout=wait
+            self._cluster, positions, watermarks, leaders, with_ages=seconds, timeout=wait
         )
         now = self._cluster.clock.wall_ms() / 1000
         lags = (

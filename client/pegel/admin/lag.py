@@ -8,7 +8,7 @@ from dataclasses import replace
 from pegel.admin.types import PartitionLag
 from pegel.cluster.cluster import Cluster
 from pegel.errors import AuthorizationError, PegelError
-from pegel.monitoring.lag import LagClock, Readable, RecordAt, Unread, deleted_unread
+from pegel.monitoring.lag import LagClock, RecordAt, Unread, Watermarks, deleted_unread
 from pegel.monitoring.leaders import Leader, LeaderQuestions
 from pegel.protocol.messages.describe_group_activity import TopicActivity
 from pegel.runtime.steps import listed
@@ -24,21 +24,21 @@ _MORE_PARTITIONS = 16
 async def find_unread(
     cluster: Cluster,
     positions: Mapping[TopicPartition, int],
-    readable: Mapping[TopicPartition, Readable],
+    watermarks: Mapping[TopicPartition, Watermarks],
     leaders: Mapping[TopicPartition, Leader],
     *,
     with_ages: bool,
     timeout: float,
 ) -> tuple[dict[TopicPartition, Unread], PegelError | None]:
-    """Return what is unread in each readable partition, and an error if there was one.
+    """Return what is unread in each partition with watermarks, and any error.
 
     If a partition cannot be read in time, all of its offsets count, and their age is unknown.
     """
     clock = LagClock()
     places = await completed(
-        listed(RecordAt(tp, positions.get(tp, known.start)) for tp, known in readable.items())
+        listed(RecordAt(tp, positions.get(tp, known.start)) for tp, known in watermarks.items())
     )
-    searches = clock.searches(places, readable)
+    searches = clock.searches(places, watermarks)
     if not with_ages:
         searches = cheap_searches(searches)
     errors: list[PegelError] = []
@@ -46,8 +46,8 @@ async def find_unread(
         cluster.pool, cluster.random, timeout=timeout, on_error=errors.append
     )
     clock.note_found(await questions.next_records(searches, leaders, at_most=len(searches)))
-    unread = (clock.unread(place, readable[place.partition]) for place in places)
-    found = dict(zip(readable, await completed(listed(unread)), strict=True))
+    unread = (clock.unread(place, watermarks[place.partition]) for place in places)
+    found = dict(zip(watermarks, await completed(listed(unread)), strict=True))
     # A missing right must not hide a failure, which health takes more seriously.
     return found, min(errors, key=lambda error: isinstance(error, AuthorizationError), default=None)
 

@@ -45,7 +45,7 @@ class RecordAt(NamedTuple):
     offset: int
 
 
-class Readable(NamedTuple):
+class Watermarks(NamedTuple):
     """The offset of a partition's oldest record, and its high watermark."""
 
     start: int
@@ -95,9 +95,11 @@ def deleted_unread(committed: int, start: int) -> int:
     return start - committed if start - committed > 1 else 0
 
 
-def behind_start(positions: Iterable[RecordAt], readable: Mapping[TopicPartition, Readable]) -> int:
+def behind_start(
+    positions: Iterable[RecordAt], watermarks: Mapping[TopicPartition, Watermarks]
+) -> int:
     """Return by how many offsets these positions are below their log start offsets, in total."""
-    return sum(max(0, readable[tp].start - offset) for tp, offset in positions)
+    return sum(max(0, watermarks[tp].start - offset) for tp, offset in positions)
 
 
 def reads_whole_topics(protocol_type: str | None) -> bool:
@@ -224,7 +226,7 @@ class LagClock:
         self._trends.setdefault((group, topic), LagTrend()).note(lag, now, deleted)
 
     def searches(
-        self, positions: Iterable[RecordAt], readable: Mapping[TopicPartition, Readable]
+        self, positions: Iterable[RecordAt], watermarks: Mapping[TopicPartition, Watermarks]
     ) -> dict[RecordAt, range]:
         """Return the offsets to search for the next record, for the positions that need it.
 
@@ -233,7 +235,7 @@ class LagClock:
         """
         wanted = {}
         for tp, offset in positions:
-            known = readable.get(tp)
+            known = watermarks.get(tp)
             if known is None or max(offset, known.start) >= known.end:
                 continue
             position = RecordAt(tp, max(offset, known.start))
@@ -252,21 +254,23 @@ class LagClock:
     def note_found(self, found: Mapping[RecordAt, NextRecord]) -> None:
         self._found.update(found)
 
-    def unread(self, position: RecordAt, readable: Readable, *, in_order: bool = True) -> Unread:
+    def unread(
+        self, position: RecordAt, watermarks: Watermarks, *, in_order: bool = True
+    ) -> Unread:
         """Return what a group at this position has not read.
 
         For a group that does not read ``in_order``, the position only stands for the number of
         records that are left, so it does not matter what is stored there.
         """
-        tp, offset = position.partition, max(position.offset, readable.start)
+        tp, offset = position.partition, max(position.offset, watermarks.start)
         found = self._found.get(RecordAt(tp, offset))
         first = found.offset if found is not None and in_order else offset
-        if first >= readable.end:
+        if first >= watermarks.end:
             return Unread(first, 0, None)
         written_at = self._seen_at(tp, first)
         if written_at is None and found is not None:
             written_at = found.written_at
-        return Unread(first, readable.end - offset, written_at)
+        return Unread(first, watermarks.end - offset, written_at)
 
     def _seen_at(self, partition: TopicPartition, offset: int) -> float | None:
         history = self._ends.get(partition)

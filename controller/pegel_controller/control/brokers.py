@@ -72,7 +72,7 @@ class Session:
     disk_full: bool = False
     is_stopping: bool = False
     loading: tuple[PartitionKey, ...] = ()
-    features: levels.Abilities | None = None
+    features: levels.SupportedFeatures | None = None
     clock_ahead_ms: int = 0
     unreachable: tuple[int, ...] = ()
     slow_brokers: tuple[SlowBroker, ...] = ()
@@ -109,7 +109,7 @@ class BrokerControl:
         self._reporting_slow: set[int] = set()
         # This maps each of the other controllers to the feature levels that it supports, or to None
         # if that controller has not been heard from.
-        self.controllers: dict[int, levels.Abilities | None] = {}
+        self.controllers: dict[int, levels.SupportedFeatures | None] = {}
 
     def take_over(self, now: float, proposed: ProposedState, recent_silence: float) -> None:
         """Give every unfenced broker a grace period, because this controller has become active.
@@ -157,8 +157,8 @@ class BrokerControl:
                 ErrorCode.INCONSISTENT_CLUSTER_ID,
                 f"This is cluster {cluster_id}, but the broker belongs to {request.cluster_id}",
             )
-        abilities = dict(request.features)
-        why_not = levels.why_not(proposed, abilities)
+        supported_features = dict(request.features)
+        why_not = levels.why_not(proposed, supported_features)
         if why_not:
             return [], RegisterBrokerResponse(ErrorCode.UNSUPPORTED_VERSION, why_not)
         old = proposed.image.brokers.get(request.broker_id)
@@ -202,10 +202,10 @@ class BrokerControl:
             listeners=request.listeners,
         )
         proposed.apply([registered])
-        session = Session(now + self.options.session_timeout, features=abilities)
+        session = Session(now + self.options.session_timeout, features=supported_features)
         self.sessions[request.broker_id] = session
         self._gaps[request.broker_id] = HeartbeatGaps(now)
-        settled = levels.settle(proposed, self.abilities(), self.controllers)
+        settled = levels.settle(proposed, self.supported_features(), self.controllers)
         return [*records, registered, *settled], RegisterBrokerResponse(0, "", epoch, cluster_id)
 
     def heartbeat(
@@ -273,10 +273,10 @@ class BrokerControl:
             proposed.apply([unfenced])
             self.crash_loops.on_unfenced(now, broker_id)
             records = [unfenced, *self.deferred_changes.on_broker_returned(proposed, broker_id)]
-        abilities = dict(request.features)
-        if session.features != abilities:
-            session.features = abilities
-            settled = levels.settle(proposed, self.abilities(), self.controllers)
+        supported_features = dict(request.features)
+        if session.features != supported_features:
+            session.features = supported_features
+            settled = levels.settle(proposed, self.supported_features(), self.controllers)
             records = [*records, *settled]
         fenced = proposed.image.brokers[broker_id].fenced
         # Grant no lease once the broker's fencing is proposed, because another broker may be about
@@ -399,7 +399,7 @@ class BrokerControl:
         self.sessions.pop(broker_id, None)
         self._gaps.pop(broker_id, None)
 
-    def abilities(self) -> dict[int, levels.Abilities]:
+    def supported_features(self) -> dict[int, levels.SupportedFeatures]:
         """Return the feature levels that each broker supports, if the broker has reported them."""
         return {i: s.features for i, s in self.sessions.items() if s.features is not None}
 

@@ -306,13 +306,13 @@ class Controller:
 
     @_atomic
     def update_features(self, now: float, request: UpdateFeaturesRequest) -> ControllerResult:
-        abilities, controllers = self.brokers.abilities(), self.brokers.controllers
-        records, response = features.update(self.proposed, abilities, controllers, request)
+        supported, controllers = self.brokers.supported_features(), self.brokers.controllers
+        records, response = features.update(self.proposed, supported, controllers, request)
         return ControllerResult(tuple(records), response)
 
     def _settle(self) -> list[r.Record]:
-        abilities, controllers = self.brokers.abilities(), self.brokers.controllers
-        return features.settle(self.proposed, abilities, controllers)
+        supported, controllers = self.brokers.supported_features(), self.brokers.controllers
+        return features.settle(self.proposed, supported, controllers)
 
     @_atomic
     def settle_features(self) -> ControllerResult:

@@ -36,19 +36,20 @@ from pegel_controller.rpc.feature_messages import (
 
 # This maps each feature to the highest level that a broker supports. Features that the broker does
 # not know are left out.
-Abilities = Mapping[str, int]
+SupportedFeatures = Mapping[str, int]
 # This maps each controller to the feature levels that it supports, or to None if it has not
 # reported them.
-Controllers = Mapping[int, Abilities | None]
+Controllers = Mapping[int, SupportedFeatures | None]
 # These are Kafka's upgrade types. Type 2 is a safe downgrade, and type 3 an unsafe downgrade.
 UPGRADE, UNSAFE_DOWNGRADE = 1, 3
 DOWNGRADES = {2, UNSAFE_DOWNGRADE}
 
 
-def why_not(proposed: ProposedState, abilities: Abilities) -> str:
+def why_not(proposed: ProposedState, supported_features: SupportedFeatures) -> str:
     """Return the reason why a broker with these feature levels cannot join, or "" if it can."""
     for name in SUPPORTED:
-        level, able = level_of(proposed.image, name), max(0, abilities.get(name, NOT_OFFERED))
+        level = level_of(proposed.image, name)
+        able = max(0, supported_features.get(name, NOT_OFFERED))
         if level > able and _level_in_use(proposed, name) > able:
             return (
                 f"this cluster uses {name} {level}, which the broker's release does not support: "
@@ -72,7 +73,7 @@ def _level_in_use(proposed: ProposedState, name: str) -> int:
 
 
 def settle(
-    proposed: ProposedState, known: Mapping[int, Abilities], controllers: Controllers
+    proposed: ProposedState, known: Mapping[int, SupportedFeatures], controllers: Controllers
 ) -> list[Record]:
     """Adjust the feature levels to what the nodes support. Apply the records to ``proposed``."""
     records: list[Record] = []
@@ -105,7 +106,7 @@ def settle(
 
 def update(
     proposed: ProposedState,
-    known: Mapping[int, Abilities],
+    known: Mapping[int, SupportedFeatures],
     controllers: Controllers,
     request: UpdateFeaturesRequest,
 ) -> tuple[list[Record], UpdateFeaturesResponse]:
@@ -126,7 +127,7 @@ def update(
 
 def _refusal(
     proposed: ProposedState,
-    known: Mapping[int, Abilities],
+    known: Mapping[int, SupportedFeatures],
     controllers: Controllers,
     asked: FeatureUpdate,
 ) -> str:
@@ -150,13 +151,13 @@ def _refusal(
                 f"only supports versions 0-{able}" if able else "does not support this feature."
             )
     if asked.level > current and asked.name in OF_CONTROLLERS:
-        for controller, abilities in sorted(controllers.items()):
-            if abilities is None:
+        for controller, supported_features in sorted(controllers.items()):
+            if supported_features is None:
                 return (
                     f"Controller {controller} has not reported its features, and may not support "
                     "this one."
                 )
-            if asked.level > abilities.get(asked.name, 0):
+            if asked.level > supported_features.get(asked.name, 0):
                 return f"Controller {controller} does not support this feature."
     if asked.level < current and asked.kind == UPGRADE:
         return "That is below its current level: ask for a downgrade."

@@ -35,7 +35,7 @@ SUPPORTED: Mapping[str, Levels] = {
 OF_CONTROLLERS = frozenset({SHARED_STATE})
 
 
-def extension_abilities(*, has_extension: bool) -> tuple[tuple[str, int], ...]:
+def extension_features(*, has_extension: bool) -> tuple[tuple[str, int], ...]:
     """The feature of the metadata's extension and its highest level, if this node has it."""
     return ((SHARED_STATE, SUPPORTED[SHARED_STATE].highest),) if has_extension else ()
 

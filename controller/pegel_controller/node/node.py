@@ -25,7 +25,7 @@ from pegel_controller.metadata import (
     decode_snapshot_and_history,
 )
 from pegel_controller.metadata.extension import SHARED_STATE
-from pegel_controller.metadata.features import extension_abilities, level_of
+from pegel_controller.metadata.features import extension_features, level_of
 from pegel_controller.metadata.log_id import are_different, log_id_of, log_id_record, new_log_id
 from pegel_controller.metadata.quorum_recovery import (
     recovery_of,
@@ -139,13 +139,13 @@ class ControllerNode:
         self._recent: deque[tuple[int, int, MetadataImage]] = deque(maxlen=IMAGES_KEPT)
         self._addresses = ControllerAddresses(node_id, own, voters, known or {})
         self._metadata_extension = extension.metadata if extension else None
-        features = extension_abilities(has_extension=extension is not None)
+        features = extension_features(has_extension=extension is not None)
         methods = {**m.METHODS, **(extension.methods if extension else {})}
         self.controller = Controller(
             Random(world.random.getrandbits(64)), options, extension.control if extension else None
         )
         # What each controller supports; one may say so before it is known here.
-        self._abilities: dict[int, Mapping[str, int]] = {node_id: dict(features)}
+        self._supported_features: dict[int, Mapping[str, int]] = {node_id: dict(features)}
         self._expect_controllers()
         self._server = RpcServer(world, self, strangers_max, secrets, methods)
         self.links = RaftLinks(
@@ -392,7 +392,9 @@ class ControllerNode:
 
     def _expect_controllers(self) -> None:
         """Features that all controllers must support depend on those that there are now."""
-        self.controller.brokers.controllers = {i: self._abilities.get(i) for i in self.controllers}
+        self.controller.brokers.controllers = {
+            i: self._supported_features.get(i) for i in self.controllers
+        }
 
     def on_leader_change(self, leader_id: int | None, term: int, is_leader: bool) -> None:
         if self._closed:
@@ -452,7 +454,7 @@ class ControllerNode:
             self._refuse_unknown(hello)
         self.node_links.on_hello(hello.node_id, hello.version)
         if hello.role == ROLE_CONTROLLER:
-            self._abilities[hello.node_id] = dict(hello.features)
+            self._supported_features[hello.node_id] = dict(hello.features)
             self._expect_controllers()
             if self.active:
                 self._leadership.propose_without_response(self.controller.settle_features())

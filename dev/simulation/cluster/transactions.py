@@ -18,7 +18,7 @@ from pegel.errors import PegelError, TransactionAbortedError
 from pegel.testing.atomicity import Ledger, Transaction, TransactionOutcome, judge
 from pegel.testing.delivery import Place
 from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
-from pegel_broker.coordinator.transaction.level import abilities
+from pegel_broker.coordinator.transaction.level import supported_features
 
 OUT, OUT_PARTITIONS = "out", 2
 COPIERS = "copiers"
@@ -29,7 +29,7 @@ TIMEOUT = 4.0
 
 def copies(seed: int) -> bool:
     """Whether the seed has transactions; none has while brokers do not support them."""
-    return bool(abilities()) and Random(f"{seed}-copies").random() < SHARE
+    return bool(supported_features()) and Random(f"{seed}-copies").random() < SHARE
 
 
 class _ChangedMind(Exception):

@@ -99,7 +99,7 @@ async def test_transactions_are_unavailable_until_all_brokers_support_them() -> 
         assert "Broker 2 does not support" in ((await update(client, 1)).error_message or "")
 
         upgraded = HeartbeatRequest(
-            2, joined.broker_epoch, 0, wants_fence=True, features=level.abilities()
+            2, joined.broker_epoch, 0, wants_fence=True, features=level.supported_features()
         )
         answer = await broker.controllers.call("heartbeat", upgraded, 10.0)
         assert isinstance(answer, HeartbeatResponse)

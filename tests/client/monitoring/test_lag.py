@@ -13,9 +13,9 @@ from pegel.monitoring.lag import (
     EndHistory,
     LagClock,
     LagTrend,
-    Readable,
     RecordAt,
     Unread,
+    Watermarks,
     known_part,
 )
 from pegel.monitoring.next_record import NextRecord, batch_written_at
@@ -100,11 +100,11 @@ def test_a_constant_lag_is_never_caught_up() -> None:
 
 def collect(clock, offset, end, now, found=None):
     """One collection for one position: the offsets that were searched, and what is unread."""
-    position, readable = RecordAt(ORDERS, offset), Readable(0, end)
+    position, watermarks = RecordAt(ORDERS, offset), Watermarks(0, end)
     clock.note_end(*ORDERS, end, now)
-    searches = clock.searches([position], {ORDERS: readable})
+    searches = clock.searches([position], {ORDERS: watermarks})
     clock.note_found(dict.fromkeys(searches, found) if found else {})
-    unread = clock.unread(position, readable)
+    unread = clock.unread(position, watermarks)
     clock.keep({ORDERS}, set())
     return searches.get(position), unread
 
@@ -148,7 +148,7 @@ def test_deleted_records_do_not_count_as_unread() -> None:
     clock.note_end("orders", 0, 100, 200.0)
 
     def unread(committed: int, start: int) -> Unread:
-        return clock.unread(RecordAt(ORDERS, committed), Readable(start, 100))
+        return clock.unread(RecordAt(ORDERS, committed), Watermarks(start, 100))
 
     assert unread(10, 0) == Unread(10, 90, 110.0)
     assert unread(10, 50) == Unread(50, 50, 150.0)

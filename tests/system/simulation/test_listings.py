@@ -15,7 +15,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
 from pegel_broker.handlers import transactions as handlers
 from pegel_tools.addons.backups.snapshot import offsets_of_groups
-from pegel_tools.dry_run.features import why_not_lower
+from pegel_tools.dry_run.features import check_downgrade
 from pegel_tools.health.hanging import abort_all_hanging, search
 
 PLACE = ("t", 0)
@@ -275,7 +275,7 @@ def test_an_offline_coordinator_of_older_brokers_proves_nothing():
         client = told.client
 
         def refusals():
-            return [bool(told.run(why_not_lower(client, one, 5.0))) for one in features]
+            return [bool(told.run(check_downgrade(client, one, 5.0))) for one in features]
 
         for name in NAMES[1:]:
             told.run(client.admin.abort_transaction(name))

@@ -12,7 +12,7 @@ import pegel
 from dev.support.node import running_node
 from pegel.admin.types import Feature
 from pegel_controller.metadata.features import SUPPORTED
-from pegel_tools.dry_run.features import why_not_lower
+from pegel_tools.dry_run.features import check_downgrade
 
 NAME = "transaction.version"
 HIGHEST = SUPPORTED[NAME].highest
@@ -80,12 +80,12 @@ async def test_groups_that_need_a_feature() -> None:
             await client.create_topic("orders")
             await client.send("orders", b"x")
             for feature in ("group.version", "share.version"):
-                assert await why_not_lower(client, feature, 60) == ""
+                assert await check_downgrade(client, feature, 60) == ""
             async with client.consumer(
                 "orders", group="billing", group_protocol="consumer", offset_reset="earliest"
             ) as consumer:
                 assert await consumer.next_batch(timeout=60)
-                found = await why_not_lower(client, "group.version", 60)
+                found = await check_downgrade(client, "group.version", 60)
                 assert found.startswith("used by 1 group, 'billing' first")
-                assert await why_not_lower(client, "share.version", 60) == ""
-            assert await why_not_lower(client, "group.version", 60) == ""
+                assert await check_downgrade(client, "share.version", 60) == ""
+            assert await check_downgrade(client, "group.version", 60) == ""

@@ -111,14 +111,14 @@ async def downgrade(feature: str, level: int, bootstrap: str, timeout: float, un
     \b
     pegel cluster features downgrade transaction.version 0
     """
-    from pegel_tools.dry_run.features import why_not_lower
+    from pegel_tools.dry_run.features import check_downgrade
 
     async with connect(bootstrap, timeout) as client:
         known = _known(await client.admin.describe_features(timeout=timeout), feature)
         if level > known.level:
             fail(f"{feature} has level {known.level}: use `upgrade` for a higher one")
         if level < known.level and not unsafe:
-            why = await why_not_lower(client, feature, timeout, level)
+            why = await check_downgrade(client, feature, timeout, level)
             if why:
                 fail(f"{feature} stays at level {known.level}: {why} (--unsafe ignores this)")
         await client.admin.update_feature(

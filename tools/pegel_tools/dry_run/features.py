@@ -42,10 +42,10 @@ _IN_THE_WAY: Mapping[str, Callable[[Admin, float], Awaitable[str]]] = {
 }
 
 
-async def why_not_lower(client: AsyncClient, feature: str, timeout: float, level: int = 0) -> str:
+async def check_downgrade(client: AsyncClient, feature: str, timeout: float, level: int = 0) -> str:
     """What would be lost with this lower level of a feature, and how to avoid it; "": nothing."""
     for check in FEATURE_CHECKS:
         if check.feature == feature:
-            return await check.why_not_lower(client, level, timeout)
+            return await check.check_downgrade(client, level, timeout)
     ask = _IN_THE_WAY.get(feature)
     return "" if ask is None else await ask(client.admin, timeout)

@@ -21,7 +21,7 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import Endpoint
 from pegel.consumer.commits.offsets import fetch_offsets
 from pegel.errors import AuthorizationError, PegelError, broker_error
-from pegel.monitoring.lag import LagClock, Readable, RecordAt, behind_start, reads_whole_topics
+from pegel.monitoring.lag import LagClock, RecordAt, Watermarks, behind_start, reads_whole_topics
 from pegel.monitoring.leaders import Leader, LeaderQuestions, leaders_in
 from pegel.monitoring.speed import Speeds
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
@@ -48,10 +48,10 @@ class PartitionFacts(NamedTuple):
     newest: int | None
 
     @property
-    def readable(self) -> Readable | None:
+    def watermarks(self) -> Watermarks | None:
         if self.oldest is None or self.newest is None:
             return None
-        return Readable(self.oldest, self.newest)
+        return Watermarks(self.oldest, self.newest)
 
 
 class GroupLag(NamedTuple):
@@ -146,7 +146,7 @@ class ClusterWatch:
             )
         with self._checking(found, "lag"):
             await self._look_at_lag(found, leaders)
-        if any(p.readable is None for facts in found.topics.values() for p in facts.values()):
+        if any(p.watermarks is None for facts in found.topics.values() for p in facts.values()):
             found.unchecked.add("topics")
         if unlisted([one for one in lists if one is not None]) or _lacks_coordinator(metadata):
             found.unchecked.add("groups")
@@ -267,18 +267,18 @@ class ClusterWatch:
                 topics = {tp.topic for tp in committed} | found.assigned.get(group, set())
                 for topic in sorted(topics & found.topics.keys()):
                     positions[group, topic] = self._add_offsets(found, group, topic, committed)
-        readable = {
-            TopicPartition(topic, number): fact.readable
+        watermarks = {
+            TopicPartition(topic, number): fact.watermarks
             for topic, facts in found.topics.items()
             for number, fact in facts.items()
-            if fact.readable is not None
+            if fact.watermarks is not None
         }
-        searches = self._clock.searches(chain.from_iterable(positions.values()), readable)
+        searches = self._clock.searches(chain.from_iterable(positions.values()), watermarks)
         self._clock.note_found(
             await self._records.next_records(searches, leaders, at_most=MAX_TIMESTAMPS)
         )
         for (group, topic), places in positions.items():
-            self._add_unread(found, group, topic, places, readable)
+            self._add_unread(found, group, topic, places, watermarks)
 
     async def _committed(self, group: str) -> dict[TopicPartition, GroupPosition]:
         offsets = await fetch_offsets(
@@ -329,20 +329,20 @@ class ClusterWatch:
         group: str,
         topic: str,
         positions: list[RecordAt],
-        readable: Mapping[TopicPartition, Readable],
+        watermarks: Mapping[TopicPartition, Watermarks],
     ) -> None:
         now, lags = self._now(), found.lags[group, topic]
         records = found.unread[group, topic] = {}
         for position in positions:
             number = position.partition.partition
             records[number] = None
-            if known := readable.get(position.partition):
+            if known := watermarks.get(position.partition):
                 unread = self._clock.unread(position, known, in_order=group not in found.kinds)
                 records[number] = unread.records
                 lags[number] = lags[number]._replace(seconds=unread.seconds(now))
         if None not in records.values():
             lag = sum(filter(None, records.values()))
-            self._clock.note_lag(group, topic, lag, now, behind_start(positions, readable))
+            self._clock.note_lag(group, topic, lag, now, behind_start(positions, watermarks))
             catch_up = self._clock.catch_up_seconds(group, topic)
             if catch_up is not None:
                 found.catch_up[group, topic] = catch_up

@@ -50,5 +50,5 @@ class FeatureCheck(Protocol):
 
     feature: str
 
-    async def why_not_lower(self, client: AsyncClient, level: int, timeout: float) -> str:
+    async def check_downgrade(self, client: AsyncClient, level: int, timeout: float) -> str:
         """What would be lost with this level, and how to avoid it; empty if nothing would."""

@@ -19,7 +19,7 @@ from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.request_splitting import in_portions
 from pegel.consumer.commits.offsets import fetch_offsets
 from pegel.errors import PegelError, UnsupportedVersionError, broker_error
-from pegel.monitoring.lag import LagClock, Readable, RecordAt, reads_whole_topics
+from pegel.monitoring.lag import LagClock, RecordAt, Watermarks, reads_whole_topics
 from pegel.monitoring.leaders import LeaderQuestions, leaders_in
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel.protocol.messages.metadata import MetadataResponse
@@ -189,16 +189,16 @@ class GroupSurvey:
         starts, ends = await asyncio.gather(
             bounds.offsets(leaders, EARLIEST), bounds.offsets(leaders, LATEST)
         )
-        readable = {tp: Readable(starts[tp], ends[tp]) for tp in starts if tp in ends}
+        watermarks = {tp: Watermarks(starts[tp], ends[tp]) for tp in starts if tp in ends}
         clock = LagClock()
-        searches = cheap_searches(clock.searches(places, readable))
+        searches = cheap_searches(clock.searches(places, watermarks))
         # Without the right to read records, the markers of transactions count as lag.
         records = questions(on_error=lambda _error: None)
         clock.note_found(await records.next_records(searches, leaders, at_most=len(searches)))
         return {
-            at: clock.unread(at, readable[at.partition]).records
+            at: clock.unread(at, watermarks[at.partition]).records
             for at in places
-            if at.partition in readable
+            if at.partition in watermarks
         }
 
 

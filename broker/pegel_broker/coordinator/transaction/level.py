@@ -9,7 +9,7 @@ from pegel_controller.metadata.features import NOT_OFFERED, SUPPORTED, TRANSACTI
 OFFERED = True
 
 
-def abilities() -> tuple[tuple[str, int], ...]:
+def supported_features() -> tuple[tuple[str, int], ...]:
     """Return the highest level of each feature that this broker supports."""
     return ((TRANSACTIONS, SUPPORTED[TRANSACTIONS].highest),) if OFFERED else ()
 

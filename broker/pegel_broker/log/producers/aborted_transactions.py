@@ -29,13 +29,13 @@ _MARKER_AT = 18
 class AbortedTransaction(NamedTuple):
     """One entry of the transaction index.
 
-    All transactions that began below ``stable_offset`` had ended when the abort marker was written.
+    ``last_stable_offset`` is as of the abort marker: all transactions below it had ended by then.
     """
 
     producer_id: int
     first_offset: int
     marker_offset: int
-    stable_offset: int
+    last_stable_offset: int
 
     def encode(self) -> bytes:
         return _ENTRY.pack(0, *self)

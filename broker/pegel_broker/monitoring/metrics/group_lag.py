@@ -22,7 +22,7 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
-from pegel.monitoring.lag import LagClock, Readable, RecordAt, Unread, behind_start, known_part
+from pegel.monitoring.lag import LagClock, RecordAt, Unread, Watermarks, behind_start, known_part
 from pegel.monitoring.leaders import Leader, LeaderQuestions
 from pegel.monitoring.next_record import Batches, NextRecord, find_next_record
 from pegel.monitoring.speed import Speeds
@@ -243,23 +243,23 @@ class GroupLag:
                 lowest[tp] = min(offset, lowest.get(tp, offset))
             lane.cost += len(partitions) * (_QUESTION_COST if one.source else _OFFSET_COST)
             await self._give_way(len(partitions))
-        readable = await self._readable(lane, lowest)
+        watermarks = await self._watermarks(lane, lowest)
         now = self._now()
-        for tp, known in readable.items():
+        for tp, known in watermarks.items():
             lane.clock.note_end(*tp, known.end, now)
             await self._give_way(1)
-        rates = await self._note_offsets(committed, readable, now)
+        rates = await self._note_offsets(committed, watermarks, now)
         self.read_rates = _only(self.read_rates, others) | rates
-        await self._search(lane.clock, committed, readable)
+        await self._search(lane.clock, committed, watermarks)
         by_key = {one.key: one for one in topics}
-        await self._measure(lane.clock, committed, readable, by_key, others)
+        await self._measure(lane.clock, committed, watermarks, by_key, others)
         lane.clock.keep(set(lowest), {group for group, _ in committed})
         lane.lowest = lowest
 
     async def _note_offsets(
         self,
         committed: Mapping[Key, Mapping[int, int]],
-        readable: Mapping[TopicPartition, Readable],
+        watermarks: Mapping[TopicPartition, Watermarks],
         now: float,
     ) -> dict[Key, float]:
         """Return the read rates."""
@@ -274,7 +274,7 @@ class GroupLag:
                     n: at for n, at in before.items() if n not in offsets
                 }
                 for number in sorted(partitions.keys() - offsets.keys()):
-                    if known := readable.get(TopicPartition(key[1], number)):
+                    if known := watermarks.get(TopicPartition(key[1], number)):
                         ends.setdefault(number, known.end)
             await self._give_way(len(partitions))
         return rates
@@ -283,7 +283,7 @@ class GroupLag:
         self,
         clock: LagClock,
         committed: Mapping[Key, Mapping[int, int]],
-        readable: Mapping[TopicPartition, Readable],
+        watermarks: Mapping[TopicPartition, Watermarks],
         topics: Mapping[Key, GroupTopic],
         others: Sequence[GroupTopic],
     ) -> None:
@@ -291,7 +291,7 @@ class GroupLag:
             return {
                 at.partition.partition: clock.unread(at, known, in_order=topics[key].source is None)
                 for at in _positions(key, offsets)
-                if (known := readable.get(at.partition))
+                if (known := watermarks.get(at.partition))
             }
 
         lags, progress = _only(self.lags, others), _only(self.progress, others)
@@ -299,12 +299,12 @@ class GroupLag:
         for key, partitions in committed.items():
             found = unread(key, partitions)
             complete = len(found) == len(partitions)
-            certain = self._note_losses(clock, topics[key], partitions, readable, found)
+            certain = self._note_losses(clock, topics[key], partitions, watermarks, found)
             if records := sum(one.records for one in self._losses.of(key).values()):
                 lost[key] = records
             if lag := _sum_up(found.values(), complete=complete):
                 if complete:  # otherwise, missing partitions would look like progress
-                    deleted = records + behind_start(_positions(key, partitions), readable)
+                    deleted = records + behind_start(_positions(key, partitions), watermarks)
                     clock.note_lag(*key, lag.records, self._now(), deleted)
                     lag = lag._replace(catch_up=clock.catch_up_seconds(*key))
                 lags[key] = lag
@@ -322,7 +322,7 @@ class GroupLag:
         clock: LagClock,
         one: GroupTopic,
         committed: Mapping[int, int],
-        readable: Mapping[TopicPartition, Readable],
+        watermarks: Mapping[TopicPartition, Watermarks],
         found: Mapping[int, Unread],
     ) -> dict[int, Unread]:
         """Return what is unread after each commit, with the time since which it has waited."""
@@ -333,7 +333,7 @@ class GroupLag:
         now, retention, waiting = self._now(), self._retention(key[1]), {}
         for number, unread in found.items():
             tp = TopicPartition(key[1], number)
-            offset, start = committed[number], readable[tp].start
+            offset, start = committed[number], watermarks[tp].start
             if offset != NO_COMMIT:
                 # A group of an add-on has the position 0 until it begins.
                 losses = self._losses.watch(key, number, offset if in_order else start, start)
@@ -353,17 +353,17 @@ class GroupLag:
 
     # -- log start offsets and high watermarks
 
-    async def _readable(
+    async def _watermarks(
         self, lane: _Lane, committed: Mapping[TopicPartition, int]
-    ) -> dict[TopicPartition, Readable]:
+    ) -> dict[TopicPartition, Watermarks]:
         """For each of these partitions, unless no broker that knows them responds.
 
         ``committed`` has the lowest offset that any group has committed.
         """
-        found: dict[TopicPartition, Readable] = {}
+        found: dict[TopicPartition, Watermarks] = {}
         elsewhere: dict[TopicPartition, Leader] = {}
         for tp in sorted(committed):
-            here = readable_here(self._replicas.replica(*tp))
+            here = local_watermarks(self._replicas.replica(*tp))
             if here is not None:
                 found[tp] = here
             elif (leader := self._leader(tp)) is not None:
@@ -374,11 +374,11 @@ class GroupLag:
             # If all groups have stayed at the end, the log start offset does not matter.
             for tp, end in ends.items():
                 if min(committed[tp], lane.lowest.get(tp, end)) >= end:
-                    found[tp] = Readable(0, end)
+                    found[tp] = Watermarks(0, end)
             behind = {tp: elsewhere[tp] for tp in ends if tp not in found}
             lane.cost += _QUESTION_COST * (len(elsewhere) + len(behind))
             starts = await self._leaders().offsets(behind, EARLIEST)
-            found |= {tp: Readable(start, ends[tp]) for tp, start in starts.items()}
+            found |= {tp: Watermarks(start, ends[tp]) for tp, start in starts.items()}
         return found
 
     def _leader(self, tp: TopicPartition) -> Leader | None:
@@ -411,12 +411,12 @@ class GroupLag:
         self,
         clock: LagClock,
         committed: Mapping[Key, Mapping[int, int]],
-        readable: Mapping[TopicPartition, Readable],
+        watermarks: Mapping[TopicPartition, Watermarks],
     ) -> None:
         searches: dict[RecordAt, range] = {}
         for key, offsets in committed.items():
             for positions in offsets, self._first_ends.get(key, {}):
-                searches |= clock.searches(_positions(key, positions), readable)
+                searches |= clock.searches(_positions(key, positions), watermarks)
             await self._give_way(len(offsets))
         found: dict[RecordAt, NextRecord] = {}
         elsewhere: dict[TopicPartition, Leader] = {}
@@ -476,7 +476,7 @@ def _sum_up(unread: Collection[Unread], *, complete: bool) -> Lag | None:
     return Lag(records, oldest if times else 0.0, None)
 
 
-def readable_here(replica: LocalReplica | None) -> Readable | None:
+def local_watermarks(replica: LocalReplica | None) -> Watermarks | None:
     """What consumers can read of a partition, if its local replica can tell; otherwise None.
 
     A leader can once its high watermark has settled. A follower in the ISR is behind by one
@@ -487,7 +487,7 @@ def readable_here(replica: LocalReplica | None) -> Readable | None:
     in_sync = isinstance(replica.core.state, Follower) and replica.in_sync
     if not in_sync and not replica.core.has_current_high_watermark:
         return None
-    return Readable(replica.log.log_start_offset, replica.core.high_watermark)
+    return Watermarks(replica.log.log_start_offset, replica.core.high_watermark)
 
 
 def _on_error(error: PegelError) -> None:

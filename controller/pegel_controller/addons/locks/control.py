@@ -252,8 +252,8 @@ class StateControl:
 
     def _check(self, now: float, proposed: ProposedState) -> None:
         check_offered(proposed.image)
-        for controller, abilities in self._brokers.controllers.items():
-            if abilities is not None and SHARED_STATE not in abilities:
+        for controller, supported_features in self._brokers.controllers.items():
+            if supported_features is not None and SHARED_STATE not in supported_features:
                 text = f"Controller {controller} runs a release without shared state: upgrade it."
                 raise StateError(ErrorCode.UNSUPPORTED_VERSION, text)
         self._rates.check(now)

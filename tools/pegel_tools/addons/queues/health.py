@@ -40,7 +40,7 @@ class ShareVersionCheck:
 
     feature = _FEATURE
 
-    async def why_not_lower(self, client: AsyncClient, level: int, timeout: float) -> str:
+    async def check_downgrade(self, client: AsyncClient, level: int, timeout: float) -> str:
         if level > 0:
             return await _dead_letters(client, timeout)
         return await groups_in_use(client.admin, SHARE, "their workers would stop", timeout)
