@@ -14,6 +14,7 @@ _REFUSED = re.compile(r".*(?: too old for | does not know | are older than | onl
 _BEFORE_WORDS = re.compile(r"^(?:E +)?(?:\w+Error: )?(?:[\w.]+Error: |pegel: )?")
 _ADDRESS = re.compile(r"127\.0\.0\.1:\d+")
 _OWN_NAME = re.compile(r"\b[a-z]+-[0-9a-f]{8,12}\b")
+_NAMED_MAX = 3  # tests in one row
 
 Found = Mapping[str, Mapping[str, "Outcome"]]
 
@@ -84,8 +85,14 @@ def fill(page: str, found: Found) -> str:
         alike.setdefault(results, []).append(thing.replace("|", "\\|"))
     rows = [[*found, "tests"], ["---"] * (len(found) + 1)]
     for results in sorted(alike, key=lambda results: -results.count("yes")):
-        rows.append([*results, "; ".join(alike[results])])
+        rows.append([*results, _summary(alike[results])])
     return page.replace("<table>", "\n".join(f"| {' | '.join(row)} |" for row in rows))
+
+
+def _summary(tests: list[str]) -> str:
+    """Names the first tests, and counts the others."""
+    named, others = tests[:_NAMED_MAX], tests[_NAMED_MAX:]
+    return "; ".join(named) + (f"; and {len(others)} more" if others else "")
 
 
 def _cell(outcome: Outcome | None) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dev.compatibility import kept
-from dev.compatibility.table import WORKS, failures, fill, read
+from dev.compatibility.table import WORKS, WORKS, failures, fill, read
 
 _REPORT = """<testsuites><testsuite>
 <testcase name="test_every_codec[kafka-asyncio-zstd]"><failure message="pegel.errors.\
@@ -28,6 +28,11 @@ def test_both_clients_share_a_result_and_tests_with_the_same_results_share_a_row
         "| **fails** | – | groups |",
     ]
     assert failures(found) == ["Kafka 1: groups: assert 1 == 2"]
+
+
+def test_a_row_names_only_its_first_tests() -> None:
+    found = {"Pegel": dict.fromkeys("abcde", WORKS)}
+    assert fill("<table>", found).endswith("| yes | a; b; c; and 2 more |")
 
 
 def test_the_page_matches_the_results() -> None:
