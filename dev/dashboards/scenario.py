@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -12,7 +13,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from prometheus_client import CollectorRegistry, start_http_server
+from prometheus_client import CollectorRegistry, MetricsHandler
 
 import pegel
 from dev.dashboards.shop import GROUP, TOPIC, Shop
@@ -20,6 +21,7 @@ from dev.dashboards.source import STEP
 from dev.support.node import free_port
 from dev.support.prometheus import Stack
 from pegel.metrics.clients import ClientCollector
+from pegel.runtime.threaded_http import ThreadedHttpServer
 from pegel.testing import LocalCluster
 
 # The times of the rules are divided by this. Scrapes and dashboards are as with `pegel monitor`.
@@ -158,7 +160,8 @@ def _serving(logs: Path, address: str, *words: str) -> Iterator[None]:
 def _own_metrics() -> Iterator[str]:
     registry = CollectorRegistry()
     registry.register(ClientCollector())
-    server, _ = start_http_server(0, "127.0.0.1", registry)
+    server = ThreadedHttpServer(("127.0.0.1", 0), MetricsHandler.factory(registry))
+    threading.Thread(target=server.serve_forever, daemon=True).start()
     try:
         yield f"127.0.0.1:{server.server_port}"
     finally:

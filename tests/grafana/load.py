@@ -7,12 +7,13 @@ import time
 from contextlib import ExitStack, suppress
 from itertools import cycle
 
-from prometheus_client import CollectorRegistry, start_http_server
+from prometheus_client import CollectorRegistry, MetricsHandler
 
 import pegel
 from dev.support.background import in_background
 from dev.support.writer import Record, Writer
 from pegel.metrics.clients import ClientCollector
+from pegel.runtime.threaded_http import ThreadedHttpServer
 
 TOPIC, PARTITIONS = "orders", 3
 
@@ -29,7 +30,8 @@ class Load(ExitStack):
     def __enter__(self):
         registry = CollectorRegistry()
         registry.register(ClientCollector())
-        server, _ = start_http_server(0, "127.0.0.1", registry)
+        server = ThreadedHttpServer(("127.0.0.1", 0), MetricsHandler.factory(registry))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
         self.callback(server.server_close)
         self.callback(server.shutdown)
         self.address = f"127.0.0.1:{server.server_port}"
