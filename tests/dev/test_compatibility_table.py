@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dev.compatibility import kept
-from dev.compatibility.table import WORKS, WORKS, failures, fill, read
+from dev.compatibility.table import WORKS, failures, fill, read
 
 _REPORT = """<testsuites><testsuite>
 <testcase name="test_every_codec[kafka-asyncio-zstd]"><failure message="pegel.errors.\

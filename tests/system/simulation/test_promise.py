@@ -179,7 +179,7 @@ def test_a_follower_that_confirms_nothing_is_noticed_before_it_leaves_the_isr() 
         found = told.cluster.complete(loop, examine(client, 3.0), 30.0)
         assert found.verdict.writes.without_all == 1
         (problem,) = (p for p in found.problems if p.kind == "acks=all waits")
-        assert [*problem.about["causes"].values()] == [[follower]]
+        assert [*problem.cause.brokers().values()] == [[follower]]
         assert found.can_lose == [follower]
 
 

@@ -2,6 +2,8 @@
 
 import math
 import uuid
+from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -16,6 +18,7 @@ from pegel.admin.types import (
 )
 from pegel.types import TopicPartition
 from pegel_tools.health.causes import find_incidents
+from pegel_tools.health.faults import NoActiveController, SilentVoters, restart
 from pegel_tools.health.problem import Health, Problem
 from pegel_tools.health.unchecked import Unchecked
 from pegel_tools.health.verdict import ClusterFacts, judge
@@ -117,7 +120,21 @@ def test_brokers_are_in_one_incident_only_if_they_share_an_effect():
 
 @pytest.mark.parametrize(("controllers", "count"), [([3], 1), ([9], 2), ([3, 9], 2)])
 def test_a_dead_dedicated_controller_keeps_its_own_remedy(controllers, count):
-    silent = Problem(
-        Health.DEGRADED, "…", "start", "controllers silent", {"controllers": controllers}
-    )
+    silent = Problem(Health.DEGRADED, "…", "start", cause=SilentVoters(frozenset(controllers)))
     assert len(incidents(facts((1, 2), others=[silent]))) == count
+
+
+@pytest.mark.parametrize(("nodes", "count"), [([3], 1), ([3, 9], 2), ([], 2)])
+def test_a_lost_majority_is_an_effect_only_if_the_brokers_have_its_whole_remedy(nodes, count):
+    here = Mock(way_back="start {}".format)
+    remedy = restart(nodes, here.way_back) or "read the logs"
+    undecided = Problem(Health.UNAVAILABLE, "…", remedy, cause=NoActiveController())
+    assert len(incidents(facts((1, 2), undecided=undecided, here=here))) == count
+
+
+def test_the_words_of_problems_do_not_decide_how_they_are_grouped():
+    verdict = judge(facts((1, 2, 3), unchecked=[Unchecked("groups", "h:3 hangs")]))
+    reworded = [replace(one, summary="a (b)", kind="", about={}) for one in verdict.problems]
+    (incident,) = find_incidents(reworded, verdict.rebuilds)
+    assert [effect.text for effect in incident.effects] == ["a (b)"] * 2
+    assert incident.outlook_of(incident.causes[0])

@@ -7,20 +7,19 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import cast
 
+from pegel_tools.health.faults import (
+    BrokerFault,
+    Condition,
+    FailedRequest,
+    MissingReplicas,
+    NoActiveController,
+    Remedy,
+    Restart,
+    SilentVoters,
+)
 from pegel_tools.health.problem import Health, Problem, document, worst
 from pegel_tools.health.rebuilds import Rebuild
-
-# The kinds of problems that explain a missing replica, by the keyword of ``Brokers.why_missing``.
-_EXPLAINED_BY = {
-    "down": "broker down",
-    "silent": "broker silent",
-    "stuck": "disk stuck",
-    "full": "disk full",
-    "slow": "disk slow",
-    "holding_up": "broker slow",
-}
 
 
 @dataclass(slots=True)
@@ -30,19 +29,19 @@ class Incident:
     Attributes:
         causes: a problem, or several if they share an effect. Their commands are the remedies.
         effects: what follows from the causes, without commands.
-        outlook: by broker that is down, what becomes of its replicas.
+        outlook: by the fault of a broker that is down, what becomes of its replicas.
     """
 
     causes: list[Problem]
     effects: list[Problem] = field(default_factory=list)
-    outlook: dict[int, list[Problem]] = field(default_factory=dict)
+    outlook: dict[BrokerFault, list[Problem]] = field(default_factory=dict)
 
     @property
     def health(self) -> Health:
         return worst([*self.causes, *self.effects])
 
     def outlook_of(self, cause: Problem) -> list[Problem]:
-        return self.outlook.get(_broker(cause), []) if cause.kind == "broker down" else []
+        return self.outlook.get(cause.fault, []) if cause.fault else []
 
     def document(self) -> dict[str, object]:
         """The JSON form, as the live page gets it."""
@@ -58,8 +57,8 @@ class Incident:
 
 def find_incidents(problems: Sequence[Problem], rebuilds: Mapping[int, Rebuild]) -> list[Incident]:
     """Group ``problems``, which are sorted worst first; so is the result."""
-    places = {(p.kind, _broker(p)): at for at, p in enumerate(problems) if "broker" in p.about}
-    dead = [p for p in problems if p.kind in {"broker down", "broker silent"}]
+    places = {p.fault: at for at, p in enumerate(problems) if p.fault}
+    dead = {p.fault: p.remedy for p in problems if p.fault and p.fault.is_unreachable}
     group = list(range(len(problems)))  # for each problem, the first one of its incident
     effects: dict[int, Problem] = {}
     for at, problem in enumerate(problems):
@@ -76,39 +75,37 @@ def find_incidents(problems: Sequence[Problem], rebuilds: Mapping[int, Rebuild])
             incident.effects.append(effects[at])
             continue
         incident.causes.append(problem)
-        if problem.kind == "broker down" and (rebuild := rebuilds.get(_broker(problem))):
-            incident.outlook[rebuild.broker] = rebuild.steps()
+        fault = problem.fault
+        if fault and fault.condition is Condition.DOWN and fault.broker in rebuilds:
+            incident.outlook[fault] = rebuilds[fault.broker].steps()
     return list(found.values())
 
 
-def _broker(problem: Problem) -> int:
-    return cast(int, problem.about["broker"])
+def _suspects(problem: Problem, dead: Mapping[BrokerFault, Remedy]) -> Sequence[BrokerFault]:
+    """Return the faults that would explain this problem.
 
-
-def _suspects(problem: Problem, dead: Sequence[Problem]) -> list[tuple[str, int]]:
-    """The kind and broker of each problem that would explain this one.
-
-    ``dead`` are the problems of the brokers that are down or do not respond.
+    ``dead`` has the remedy for each broker that is down or does not respond.
     """
-    if problem.kind == "controllers silent":
-        nodes = cast("list[int]", problem.about["controllers"])
-        found = [(one.kind, _broker(one)) for one in dead if _broker(one) in nodes]
-        # A node that is only a controller has no other problem that would name its remedy.
-        return found if len(found) == len(nodes) else []
-    if problem.kind == "undecided":
-        remedies = problem.command.split(" and, in another terminal, ")
-        found = [(one.kind, _broker(one)) for one in dead if one.command in remedies]
-        return found if len(found) == len(remedies) else []
-    if problem.kind == "unchecked":
-        words = {word.rstrip(":,;)") for word in problem.text.split()}
-        return [(one.kind, _broker(one)) for one in dead if one.about["address"] in words]
-    causes = cast("Mapping[str, list[int]]", problem.about.get("causes", {}))
-    return [(_EXPLAINED_BY.get(why, why), b) for why, brokers in causes.items() for b in brokers]
+    match problem.cause:
+        case MissingReplicas(faults):
+            return faults
+        case FailedRequest(addresses):
+            return [fault for fault in dead if fault.address in addresses]
+        case SilentVoters(nodes):
+            found = [fault for fault in dead if fault.broker in nodes]
+            # A node that is only a controller has no other problem that would name its remedy.
+            return found if len(found) == len(nodes) else []
+        case NoActiveController() if isinstance(problem.remedy, Restart):
+            # An effect loses its remedy, so the brokers' remedies have to cover every step.
+            needed = [Restart((step,)) for step in problem.remedy.steps]
+            found = [fault for fault, remedy in dead.items() if remedy in needed]
+            return found if len(found) == len(needed) else []
+        case _:
+            return []
 
 
 def _as_effect(problem: Problem, *, is_explained: bool) -> Problem:
-    """Remove the command, and the parenthesis with the causes if these stand above it anyway."""
-    if is_explained and "causes" in problem.about:
-        text, about = problem.text.rpartition(" (")[0], {**problem.about, "causes": {}}
-        return replace(problem, text=text, command="", about=about)
-    return replace(problem, command="")
+    """Remove the remedy, and the brokers' faults if these stand above the effect anyway."""
+    if is_explained and isinstance(problem.cause, MissingReplicas):
+        return replace(problem, remedy="", cause=MissingReplicas())
+    return replace(problem, remedy="")

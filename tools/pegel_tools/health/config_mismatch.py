@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from pegel_tools.health.faults import name_brokers
 from pegel_tools.health.problem import Health, Problem
-from pegel_tools.health.writes import name_brokers
 
 Settings = Mapping[str, str | None]
 

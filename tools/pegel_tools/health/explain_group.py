@@ -35,14 +35,18 @@ _JUST_BEFORE = (0, 1)
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One sentence; ``is_problem`` if it holds the group up."""
+    """One sentence; ``is_problem`` if it holds the group up.
+
+    ``is_all_clear`` marks the conclusion that nothing does.
+    """
 
     text: str
     is_problem: bool
+    is_all_clear: bool = False
 
     def with_reservation(self) -> Finding:
         """Return the finding as it stands if something could not be checked."""
-        if not self.text.startswith(NOTHING_HOLDS):
+        if not self.is_all_clear:
             return self
         return Finding(f"as far as could be checked, {self.text}", self.is_problem)
 
@@ -69,7 +73,7 @@ def explain_group(
     behind = sum(lag.records or 0 for lag in lags)
     if not found:
         how = f"{counted(behind, 'record')} behind" if behind else "it has read everything"
-        found = [Finding(f"{NOTHING_HOLDS}; {how}", is_problem=False)]
+        found = [Finding(f"{NOTHING_HOLDS}; {how}", is_problem=False, is_all_clear=True)]
     return found + [Finding(text, is_problem=False) for text in _of_dropped_topics(group, lags)]
 
 

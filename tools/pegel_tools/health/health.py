@@ -27,6 +27,7 @@ from pegel.runtime.reserved_space import AUTOMATIC, reserve_of
 from pegel.types import TopicPartition
 from pegel_tools.health.damage import advice_on, reported_damage, with_repair
 from pegel_tools.health.explain_group import lost_records, wait_of
+from pegel_tools.health.faults import BrokerFault, Condition, Remedy, SilentVoters, restart
 from pegel_tools.health.local_nodes import NOWHERE, LocalNodes
 from pegel_tools.health.losses import (
     Loss,
@@ -113,30 +114,35 @@ def _broker_problems(
 ) -> list[Problem]:
     found = []
     for b in cluster.brokers:
-        about: dict[str, object] = {"broker": b.node_id, "address": write_address(b.host, b.port)}
+        address = write_address(b.host, b.port)
+        about: dict[str, object] = {"broker": b.node_id, "address": address}
+        start = restart([b.node_id], brokers.way_back.get)
+        remedy: Remedy
         if b.fenced:
             why = fenced_for.get(b.node_id, "")
-            text, command = _GONE.get(why, _FENCED)
-            command = (
-                brokers.way_back.get(b.node_id, command) if why != Reason.DISK_STALLED else command
-            )
-            kind, about["why"] = "broker down", why if why in _GONE else ""
+            text, remedy = _GONE.get(why, _FENCED)
+            if start and why != Reason.DISK_STALLED:
+                remedy = start
+            kind, condition = "broker down", Condition.DOWN
+            about["why"] = why if why in _GONE else ""
         elif b.node_id in brokers.silent:
-            text, command = "does not respond", brokers.way_back.get(b.node_id, _CHECK_PROCESS)
-            kind = "broker silent"
+            text, remedy = "does not respond", start or _CHECK_PROCESS
+            kind, condition = "broker silent", Condition.SILENT
         elif b.node_id in brokers.stuck:
-            text, command = "has a disk that does not respond", _CHECK_DISK
-            kind = "disk stuck"
+            text, remedy = "has a disk that does not respond", _CHECK_DISK
+            kind, condition = "disk stuck", Condition.DISK_STUCK
         elif b.node_id in brokers.slow:
-            text, command = "has a slow disk", "check its disk: it is failing, or has other work"
-            kind = "disk slow"
+            text, remedy = "has a slow disk", "check its disk: it is failing, or has other work"
+            kind, condition = "disk slow", Condition.DISK_SLOW
         elif evidence := brokers.holding_up.get(b.node_id):
-            text, command = f"is slow: it {evidence}", _CHECK_HOST
-            kind, about["evidence"] = "broker slow", evidence
+            text, remedy = f"is slow: it {evidence}", _CHECK_HOST
+            kind, condition = "broker slow", Condition.HOLDING_UP
+            about["evidence"] = evidence
         else:
             continue
-        told = f"broker {b.node_id} ({write_address(b.host, b.port)}) {text}"
-        found.append(Problem(Health.DEGRADED, told, command, kind, about))
+        told = f"broker {b.node_id} ({address}) {text}"
+        fault = BrokerFault(b.node_id, condition, address)
+        found.append(Problem(Health.DEGRADED, told, remedy, kind, about, fault))
     return found
 
 
@@ -400,7 +406,7 @@ def _silent_controllers(quorum: QuorumDescription, here: LocalNodes) -> list[Pro
             return [_PAIR]
         node_id = waiting[0].partition("@")[0]
         command = f"make node {node_id} a voter (pegel cluster quorum add {waiting[0]})"
-        return [replace(_PAIR, command=command)]
+        return [replace(_PAIR, remedy=command)]
     spare = voters - len(silent) - (voters // 2 + 1)
     outlook = (
         "one more failure stops the controllers"
@@ -409,23 +415,22 @@ def _silent_controllers(quorum: QuorumDescription, here: LocalNodes) -> list[Pro
     )
     names = ", ".join(_controller(v) for v in silent)
     answer = "does not respond" if len(silent) == 1 else "do not respond"
-    commands = " and, in another terminal, ".join(
-        command for v in silent if (command := here.way_back(v.node_id))
-    )
+    nodes = [v.node_id for v in silent]
+    start = restart(nodes, here.way_back) or "start it again"
     return [
         Problem(
             Health.DEGRADED,
             f"controller {names} {answer}: {voters - len(silent)} of {voters} voters are left, "
             f"and {outlook}",
-            (commands or "start it again")
-            + ", or replace it as a voter (pegel cluster quorum add, then remove)",
+            f"{start}, or replace it as a voter (pegel cluster quorum add, then remove)",
             "controllers silent",
             {
-                "controllers": [v.node_id for v in silent],
+                "controllers": nodes,
                 "left": voters - len(silent),
                 "voters": voters,
                 "spare": max(0, spare),
             },
+            cause=SilentVoters(frozenset(nodes)),
         )
     ]
 
@@ -487,7 +492,9 @@ def _short_of_room(
             if led:
                 text += f", so {counted(led, 'partition')} cannot be written"
             health = Health.UNAVAILABLE if led else Health.DEGRADED
-            found.append(Problem(health, text, advice, "disk full", about | {"partitions": led}))
+            about["partitions"] = led
+            fault = BrokerFault(d.node_id, Condition.DISK_FULL)
+            found.append(Problem(health, text, advice, "disk full", about, fault))
         elif d.usable_bytes < _EARLY * max(reserve, reserve_of(d.total_bytes)):
             text = f"{where} is nearly full ({left})"
             found.append(Problem(Health.DEGRADED, text, advice, "disk nearly full", about))

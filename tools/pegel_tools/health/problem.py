@@ -6,6 +6,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import IntEnum
 
+from pegel_tools.health.faults import BrokerFault, MissingReplicas, ProblemCause, Remedy
+
 
 class Health(IntEnum):
     """The values are also the exit codes of ``pegel cluster health``."""
@@ -23,16 +25,32 @@ _WORST_FIRST = (Health.UNAVAILABLE, Health.DEGRADED, Health.UNKNOWN, Health.HEAL
 class Problem:
     """One thing that is wrong with a cluster.
 
-    ``text`` says what is wrong and what is affected, ``command`` what to run next, if anything.
-
-    ``kind`` and ``about`` contain the same as ``text``, for translations.
+    Attributes:
+        summary: what is wrong, and what is affected.
+        remedy: what to do next, if anything.
+        kind: with ``about``, the same as ``summary``, for scripts and translations.
+        fault: set if the problem is a broker's fault that can cause other problems.
+        cause: set if other problems may explain this one.
     """
 
     health: Health
-    text: str
-    command: str
+    summary: str
+    remedy: Remedy
     kind: str = ""
     about: Mapping[str, object] = field(default_factory=dict, compare=False)
+    fault: BrokerFault | None = None
+    cause: ProblemCause | None = None
+
+    @property
+    def text(self) -> str:
+        """The summary, followed by the reasons why replicas are missing."""
+        if isinstance(self.cause, MissingReplicas) and self.cause.faults:
+            return f"{self.summary} ({self.cause})"
+        return self.summary
+
+    @property
+    def command(self) -> str:
+        return str(self.remedy)
 
 
 def worst(problems: Sequence[Problem]) -> Health:
@@ -46,10 +64,13 @@ def worst_first(problems: Iterable[Problem]) -> list[Problem]:
 
 def document(problem: Problem) -> dict[str, object]:
     """The JSON form."""
+    about = dict(problem.about)
+    if isinstance(problem.cause, MissingReplicas):
+        about["causes"] = {why.value: ids for why, ids in problem.cause.brokers().items()}
     return {
         "health": problem.health.name.lower(),
         "text": problem.text,
         "command": problem.command,
         "kind": problem.kind,
-        "about": dict(problem.about),
+        "about": about,
     }

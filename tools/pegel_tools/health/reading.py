@@ -36,6 +36,7 @@ from pegel_tools.health.config_mismatch import Settings
 from pegel_tools.health.explain import (
     failed_replicas,
 )
+from pegel_tools.health.faults import NoActiveController, Remedy, Restart, restart
 from pegel_tools.health.health import GroupState
 from pegel_tools.health.listings import listed_groups
 from pegel_tools.health.local_nodes import local_nodes
@@ -94,16 +95,15 @@ async def nobody_decides(
     client: AsyncClient, timeout: float, gaps: Gaps | None = None
 ) -> Problem | None:
     """A problem if there is no active controller."""
-    reason, command = "", "start the controllers that are down"
+    remedy: Remedy = "start the controllers that are down"
     try:
         await client.admin.describe_quorum(timeout=timeout)
         return None
     except NoControllerError as error:
         reason = error.reason
-        commands = await _starts(client, error.silent, timeout)
-        command = " and, in another terminal, ".join(commands) or command
+        remedy = await _restart(client, error.silent, timeout) or remedy
         if not error.silent:  # an election takes less time than the brokers have waited for it
-            command = (
+            remedy = (
                 "read the controllers' logs, and check the network between them. Only if most of "
                 "them have lost their disks: pegel cluster quorum recover --help"
             )
@@ -118,7 +118,8 @@ async def nobody_decides(
         except PegelError as error:
             reason = str(error)
     text = f"{NO_CONTROLLER}: {reason}"
-    return Problem(Health.UNAVAILABLE, text, command, "undecided", {"why": reason})
+    about = {"why": reason}
+    return Problem(Health.UNAVAILABLE, text, remedy, "undecided", about, cause=NoActiveController())
 
 
 async def fresh_cluster(
@@ -139,14 +140,13 @@ async def fresh_cluster(
     return cluster, undecided
 
 
-async def _starts(client: AsyncClient, nodes: Iterable[int], timeout: float) -> list[str]:
+async def _restart(client: AsyncClient, nodes: Iterable[int], timeout: float) -> Restart | None:
     """Commands that resume or start these nodes, as far as they are known here."""
     try:
         cluster = await client.admin.describe_cluster(timeout=timeout)
     except PegelError:
-        return []
-    here = local_nodes(cluster.cluster_id)
-    return [command for i in sorted(nodes) if (command := here.resume_or_start(i))]
+        return None
+    return restart(sorted(nodes), local_nodes(cluster.cluster_id).resume_or_start)
 
 
 async def open_transactions(

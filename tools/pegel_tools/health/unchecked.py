@@ -6,6 +6,7 @@ Health, ``pegel explain``, the lists and the live page all say so with ``Uncheck
 
 from __future__ import annotations
 
+import re
 from collections.abc import Awaitable, Iterable
 from enum import StrEnum
 from typing import NamedTuple, TypeVar
@@ -13,10 +14,14 @@ from typing import NamedTuple, TypeVar
 from pegel.admin.listings import HIDDEN_FROM_USER, MAY_BE_UNLISTED
 from pegel.admin.types import HeldBack
 from pegel.errors import AuthorizationError, PegelError
+from pegel_tools.health.faults import FailedRequest
 from pegel_tools.health.optional_apis import is_unsupported
 from pegel_tools.health.problem import Health, Problem
 
 T = TypeVar("T")
+
+# HOST:PORT. The client's errors name the broker that has failed only in their messages.
+_ADDRESS = re.compile(r"(?:\[[\w:.%]+\]|(?<![\w.-])[\w.-]+):\d+")
 
 
 class Cause(StrEnum):
@@ -44,7 +49,8 @@ class Unchecked(NamedTuple):
     def problem(self) -> Problem:
         health = Health.UNKNOWN if self.cause is Cause.FAILED else Health.HEALTHY
         command = "ask again, with a longer --timeout" if self.cause is Cause.FAILED else ""
-        return Problem(health, self.text, command, "unchecked", self.document())
+        request = FailedRequest(frozenset(_ADDRESS.findall(self.why)))
+        return Problem(health, self.text, command, "unchecked", self.document(), cause=request)
 
 
 class Gaps:

@@ -22,6 +22,7 @@ from pegel.runtime.plurals import counted
 from pegel.runtime.steps import Steps, at_once
 from pegel_tools.health.causes import find_incidents
 from pegel_tools.health.config_mismatch import Settings, settings_problems
+from pegel_tools.health.faults import Condition, name_brokers
 from pegel_tools.health.health import (
     GroupState,
     clock_problems,
@@ -51,7 +52,7 @@ from pegel_tools.health.racks import shared_rack_problems
 from pegel_tools.health.rebuilds import Rebuild, find_rebuilds
 from pegel_tools.health.replication_advice import replication_problems
 from pegel_tools.health.unchecked import Cause, Unchecked
-from pegel_tools.health.writes import Brokers, Writes, count, name_brokers
+from pegel_tools.health.writes import Brokers, Writes, count
 
 # What the loss of a node would stop does not depend on these.
 _NOT_ABOUT_LOSSES = {"groups", "history", "restores", "transactions"}
@@ -210,7 +211,9 @@ def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
             )
         known = {broker.node_id for broker in cluster.brokers}  # others do not report clocks
         # Otherwise, the disk explains it.
-        suspected = [pair for pair in facts.stalled if brokers.why_missing(pair[1]) == "stalled"]
+        suspected = [
+            pair for pair in facts.stalled if brokers.why_missing(pair[1]) is Condition.STALLED
+        ]
         found += [*second_process_problems(facts.nodes), *set_aside_problems(facts.nodes)]
         found += [*held_expiry_problems(facts.nodes), *correction_problems(facts.nodes)]
         found += overload_problems(facts.nodes)

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from pegel.admin.types import PartitionDescription, TopicDescription
 from pegel.monitoring.accepted import Accepted, accepted
 from pegel.runtime.plurals import counted, joined
+from pegel_tools.health.faults import BrokerFault, Condition, MissingReplicas, restart
 from pegel_tools.health.problem import Health, Problem
 
 # Partitions and topics listed by name in one line; the others are counted.
@@ -75,34 +76,21 @@ class Brokers:
         """
         return [r for r in p.isr if r in self.live and not self.responds(r)]
 
-    def why_missing(self, broker: int) -> str:
-        """A keyword for a replica that is not in sync."""
+    def why_missing(self, broker: int) -> Condition:
+        """Return why a replica on this broker is not in sync."""
         if broker not in self.live:
-            return "down"
+            return Condition.DOWN
         if broker in self.silent:
-            return "silent"
+            return Condition.SILENT
         if broker in self.stuck:
-            return "stuck"
+            return Condition.DISK_STUCK
         if broker in self.full:
-            return "full"
+            return Condition.DISK_FULL
         if broker in self.slow:
-            return "slow"
+            return Condition.DISK_SLOW
         if broker in self.holding_up:
-            return "holding_up"
-        return "stalled" if broker in self.stalled else "behind"
-
-
-# Of one broker, and of several.
-_MISSING = {
-    "down": ("is down", "are down"),
-    "silent": ("does not respond", "do not respond"),
-    "stuck": ("has a disk that does not respond", "have disks that do not respond"),
-    "full": ("has a full disk", "have full disks"),
-    "slow": ("has a slow disk", "have slow disks"),
-    "holding_up": ("is slow", "are slow"),
-    "stalled": ("responds, but copies nothing", "respond, but copy nothing"),
-    "behind": ("is catching up or too slow", "are catching up or too slow"),
-}
+            return Condition.HOLDING_UP
+        return Condition.STALLED if broker in self.stalled else Condition.BEHIND
 
 
 @dataclass(frozen=True, slots=True)
@@ -222,36 +210,23 @@ def _problem(
             slow |= {awaited} & {p.leader}
         missing.update(dict.fromkeys(away))
     reasons = {broker: brokers.why_missing(broker) for broker in sorted(missing)}
-    reasons |= {broker: "slow" for broker in slow if reasons[broker] in {"behind", "stalled"}}
-    causes = {
-        why: found for why in _MISSING if (found := [b for b, own in reasons.items() if own == why])
-    }
+    lagging = {Condition.BEHIND, Condition.STALLED}
+    reasons |= {broker: Condition.DISK_SLOW for broker in slow if reasons[broker] in lagging}
     if kind == "no leader":  # a replica that is behind is no cause
-        causes.pop("behind", None)
+        reasons = {broker: why for broker, why in reasons.items() if why is not Condition.BEHIND}
     named = name_partitions(having)
     if 0 < internal < len(having):  # the headline counts only the partitions of users' topics
         named += f", including {counted(internal, 'internal partition')},"
-    because = ", ".join(
-        f"{name_brokers(ids)} {_MISSING[why][len(ids) > 1]}" for why, ids in causes.items()
-    )
-    text = f"{named} {one if len(having) == 1 else several}"
     topic, first = having[0]
-    commands = [brokers.way_back[b] for b in causes.get("down", ()) if b in brokers.way_back]
+    down = [broker for broker, why in reasons.items() if why is Condition.DOWN]
     return Problem(
         health,
-        f"{text} ({because})" if because else text,
-        " and, in another terminal, ".join(commands) or f"pegel explain {topic} {first.partition}",
+        f"{named} {one if len(having) == 1 else several}",
+        restart(down, brokers.way_back.get) or f"pegel explain {topic} {first.partition}",
         kind,
-        {"partitions": len(having), "names": _names(having), "causes": causes},
+        {"partitions": len(having), "names": _names(having)},
+        cause=MissingReplicas(tuple(BrokerFault(broker, why) for broker, why in reasons.items())),
     )
-
-
-def name_brokers(ids: Sequence[int]) -> str:
-    """``broker 2``, or ``brokers 1, 2 and 3``."""
-    if len(ids) == 1:
-        return f"broker {ids[0]}"
-    listed = ", ".join(map(str, ids[:-1]))
-    return f"brokers {listed} and {ids[-1]}"
 
 
 def _short(name: str) -> str:

@@ -70,7 +70,7 @@ def explain_share_group(
             how += f", of which {retrying} failed and will be tried again"
         if rejected:
             how += f"; {_given_up_by_workers(lags, rejected)}"
-        found = [Finding(f"{NOTHING_HOLDS}; {how}", is_problem=False)]
+        found = [Finding(f"{NOTHING_HOLDS}; {how}", is_problem=False, is_all_clear=True)]
     elif rejected:
         found.append(Finding(_given_up_by_workers(lags, rejected), is_problem=False))
     if skipped:
