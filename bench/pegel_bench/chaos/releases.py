@@ -23,6 +23,7 @@ COMMITS = {
     "0.5.0.dev1": "6628f0fc",
     "0.5.0": "7d26553e",
     "0.6.0": "478798b1",
+    "0.7.0.dev1": "04387064",
 }
 # By data directory format: the first release that wrote it.
 RELEASES = {
@@ -32,7 +33,8 @@ RELEASES = {
 }
 # Upgrades are tested from each release since 0.2.0. All write format 3.
 RECENT = tuple(COMMITS.values())[list(COMMITS).index("0.2.0") :]
-PREVIOUS, LATEST = RECENT[-2:]
+# The last two releases that are not development builds.
+PREVIOUS, LATEST = [commit for name, commit in COMMITS.items() if ".dev" not in name][-2:]
 _ROOT = Path(__file__).resolve().parents[3]
 
 
