@@ -1,4 +1,4 @@
-"""A benchmark run: targets × cases × rounds, alternating between targets, and its results."""
+"""A benchmark run: targets × cases × rounds, alternating targets and cases, and its results."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any
+from typing import Any, TypeVar
 
 import pegel
 from pegel.errors import AuthorizationError, PegelError
-from pegel_bench import costs, delay
+from pegel_bench import costs, delay, durability
 from pegel_bench.cleanup import check_right_to_delete, delete_with_groups
 from pegel_bench.disk_space import DiskSpace, free_bytes
 from pegel_bench.environment import environment
@@ -22,22 +22,21 @@ from pegel_bench.fleet import Interrupt, run_workers, settle
 from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load import budget
 from pegel_bench.load.blocking_client import BlockingClient
-from pegel_bench.load.latencies import curve_ms, merge, percentiles_ms
-from pegel_bench.load.spec import TOPIC_PREFIX, Load, LoadResult, ProduceLoad, WriteLoad, by_error
+from pegel_bench.load.spec import TOPIC_PREFIX, Load, LoadResult, ProduceLoad, WriteLoad
 from pegel_bench.processes import signals_held
 from pegel_bench.result import Report, Row
+from pegel_bench.rounds import WARM_UP, note_trends, order
+from pegel_bench.rows import to_row
+from pegel_bench.stored import describe_topic
 from pegel_bench.targets import ADMIN_TIMEOUT, Target, administer
-from pegel_bench.warming import STEP_SECONDS, warm_until_steady
+from pegel_bench.warming import JvmWarmUp, is_warm
 
-# As a share of the intended rate in an open loop; in a short run, the last responses are a little
-# late.
-OVERLOADED_BELOW = 0.95
+C = TypeVar("C")
+
 # Apache Kafka keeps the files of a deleted topic for a minute.
 _SPACE_WAIT_SECONDS = 90
 _SPACE_CHECK_SECONDS = 10.0
-# Three JVMs on two slow cores spend a minute compiling: a single record took 6.6 ms after 8 s of
-# load, and 2.1 ms after 75 s. Many small requests are what triggers the compilation.
-_JVM_STEPS_MIN = 6
+_JVM_STEP_SECONDS = 10.0
 # Apache Kafka's controller accepts at most 10,000 changes at once.
 _PARTITIONS_AT_ONCE = 5_000
 # Seconds until a partition has a leader, if it is one of ten thousand on slow cores.
@@ -75,6 +74,8 @@ class Bench:
     context: dict[str, Any] = field(default_factory=dict)
     # The most that the user lets one load write.
     budget_bytes: int | None = None
+    # Seconds of load before a target's first measurement. With 0, JVMs get no warm-up either.
+    first_warm_up: float = 0.0
     report: Report = field(init=False)
 
     def __post_init__(self) -> None:
@@ -85,6 +86,7 @@ class Bench:
                 **self.setup,
                 "replication": self.replication,
                 "min.insync.replicas": self.min_insync,
+                "first_warm_up": self.first_warm_up,
                 "seed": self.seed,
                 "rounds": self.rounds,
                 "load_processes": self.processes,
@@ -94,7 +96,8 @@ class Bench:
                     "bootstrap": t.bootstrap,
                     "version": t.version,
                     "settings": t.settings,
-                    "durability": _durability(t, self.topic_config),
+                    **durability.planned(t, self.topic_config),
+                    "brokers_down": t.brokers_down,
                     "ready_seconds": t.ready_seconds,
                 }
                 for t in self.targets
@@ -110,17 +113,40 @@ class Bench:
         self.staying_groups: list[PegelError] = []
         self._groups_by_topic: dict[str, set[str]] = {}
 
-    def turns(self) -> Iterator[tuple[int, Target]]:
-        """A B A B …: (round, target), until interrupted."""
+    def turns(self, cases: Sequence[C], *, warm_up: bool = True) -> Iterator[tuple[int, Target, C]]:
+        """Yield (round, target, case) until interrupted; each round has every target and case.
+
+        With ``warm_up``, Apache Kafka first repeats the cases in the round ``WARM_UP`` until it is
+        warm for them, and a case that still gets faster from round to round gets a note.
+        """
+        for target in self.targets if warm_up and cases else ():
+            for _ in self._until_compiled(target, "the loads that are measured"):
+                yield from ((WARM_UP, target, case) for case in cases if not self.interrupt.asked)
+        earlier_rows = len(self.report.rows)
         for number in range(1, self.rounds + 1):
-            # Alternate the order in every other round, so that no target always goes first.
-            order = self.targets if number % 2 else list(reversed(self.targets))
-            for target in order:
+            for target, case in order(number, self.targets, cases):
                 if self.interrupt.asked:
                     return
-                yield number, target
+                yield number, target, case
+        if warm_up:
+            note_trends(self.report.rows[earlier_rows:])
+
+    def _until_compiled(self, target: Target, load: str) -> Iterator[None]:
+        """Yield for each repetition of a load that the target's JVMs need, if it has any."""
+        if not self.first_warm_up or not isinstance(target.cluster, KafkaCluster):
+            return
+        self.watcher.say(f"{target.name}: warming up with {load}, which may take minutes")
+        warm_up = JvmWarmUp(target.pids().values())
+        while not warm_up.is_over and not self.interrupt.asked and self.report.ok:
+            yield
+            warm_up.end_step()
+        target.is_steady = is_warm(warm_up.steps)
+        self.watcher.say(f"{target.name}: that warm-up took {warm_up.seconds:.0f} s")
 
     def add(self, row: Row) -> None:
+        """Add a row to the report. That of a warm-up is discarded, unless it shows a failure."""
+        if row.round == WARM_UP and row.ok:
+            return
         row.case = {**self.context, **row.case}
         self.report.rows.append(row)
         self.watcher.done(row)
@@ -266,7 +292,7 @@ class Bench:
         if target.warm or self.interrupt.asked:
             return
         target.warm = True
-        if not self.setup["first_warm_up"]:
+        if not self.first_warm_up:
             return
         with self.topic(target, spec.partitions) as name:
             # An existing cluster may be in use, so it gets no more than the user's rate.
@@ -274,23 +300,25 @@ class Bench:
             spec = replace(spec, topic=name, verify=False, warm_up=0.0, rate=rate)
             if isinstance(spec, ProduceLoad):  # the raw client, for a time, without consumers
                 spec = replace(ProduceLoad.like(spec), records=0, in_flight=spec.in_flight or 5)
-            if isinstance(target.cluster, KafkaCluster):
-                self._warm_jvms(target, spec)
-            spec.seconds = self.setup["first_warm_up"]
+            self._warm_jvms(target, spec)
+            spec.seconds = self.first_warm_up
             self.load(target, spec, "first warm-up")
 
     def _warm_jvms(self, target: Target, spec: WriteLoad) -> None:
-        small = replace(spec, batch_records=1, seconds=STEP_SECONDS)
+        """A JVM compiles code after thousands of calls, which a light load makes only slowly."""
+        small = replace(spec, batch_records=1, seconds=_JVM_STEP_SECONDS)
         if isinstance(small, ProduceLoad):
             small.in_flight = 16
+        for _ in self._until_compiled(target, "many small requests"):
+            self.load(target, small, "warm-up of the JVMs")
 
-        def step() -> float:
-            if self.interrupt.asked:
-                return 0.0
-            result = self.load(target, small, "warm-up of the JVMs")
-            return result.requests / (result.seconds or STEP_SECONDS)
-
-        target.is_steady = warm_until_steady(step, _JVM_STEPS_MIN)
+    def run(
+        self, target: Target, spec: Load, case: dict[str, Any], workload: str, number: int
+    ) -> None:
+        """Measure one load on a topic of its own, and add its row. Raises PegelError."""
+        with self.topic(target, spec.partitions) as topic:
+            placed = replace(spec, bootstrap=target.bootstrap, topic=topic)
+            self.add(self.measure(target, placed, case, workload, number))
 
     def measure(
         self, target: Target, spec: Load, case: dict[str, Any], workload: str, number: int
@@ -298,7 +326,8 @@ class Bench:
         """Measure one load on an existing topic, and return it as a row. Raises PegelError."""
         spec.pids = list(target.pids().values())
         text = ", ".join(f"{k} {v}" for k, v in case.items())
-        row = to_row(self.load(target, spec, text), target, case, workload, number)
+        result = self.load(target, spec, text, measured=number != WARM_UP)
+        row = to_row(result, target, case, workload, number)
         row.client = spec.driver
         if isinstance(spec, WriteLoad) and spec.rate:
             row.figures["offered_per_s"] = spec.rate * spec.batch_records
@@ -310,6 +339,8 @@ class Bench:
             megabytes = row.figures.get("mb_per_s", 0.0) * row.figures["seconds"]
             if megabytes:
                 row.figures["cpu_ms_per_mb"] = row.figures["broker_cpu_s"] / megabytes * 1e3
+        if row.mode and row.ok and not self.interrupt.asked:
+            self._describe(row, target, spec)
         if self.costs and number == 1 and spec.pids and not self.interrupt.asked:
             again = replace(spec, warm_up=0.0, verify=False)
             row.costs = costs.observe(
@@ -317,90 +348,11 @@ class Bench:
             )
         return row
 
-
-def to_row(
-    result: LoadResult, target: Target, case: dict[str, Any], workload: str, number: int
-) -> Row:
-    """The figures that all loads have."""
-    histogram = merge([result.histogram])
-    figures: dict[str, float] = {
-        "requests": result.requests,
-        "sent": result.sent,
-        "acknowledged": result.acknowledged,
-        "failed": result.failed,
-        "lost": result.lost,
-        "doubled": result.doubled,
-        "seconds": result.seconds,
-        "client_cpu_s": result.cpu_seconds,
-        "broker_cpu_s": result.broker_cpu_seconds,
-    }
-    # Without acknowledgements, count what was sent, but never what failed.
-    records = result.acknowledged or result.sent - result.failed
-    done = records / result.sent if result.sent else 1.0
-    if result.seconds > 0 and done > 0:
-        figures["mb_per_s"] = result.bytes / result.seconds / 1e6
-        figures["records_per_s"] = records / result.seconds
-        figures["requests_per_s"] = done * result.requests / result.seconds
-    figures |= {f"{name}_ms": value for name, value in percentiles_ms(histogram).items()}
-    if result.replication_seconds:
-        figures["replication_s"] = result.replication_seconds
-        figures["replicated_mb_per_s"] = (
-            result.bytes / (result.seconds + result.replication_seconds) / 1e6
-        )
-    if result.unread:
-        figures["unread"] = result.unread
-    if result.unarrived:
-        figures["unarrived"] = result.unarrived
-    if result.joined_seconds:
-        figures["joined_s"] = result.joined_seconds
-    figures |= result.figures
-    row = Row(
-        target=target.name,
-        workload=workload,
-        case=case,
-        round=number,
-        figures=figures,
-        curve=curve_ms(histogram),
-        notes=result.notes,
-        errors=result.errors,
-        ok=not (result.lost or result.doubled or result.unread or result.unarrived),
-        verified=result.verified,
-        interrupted=result.interrupted,
-    )
-    if result.second_histogram:
-        second = merge([result.second_histogram])
-        row.second_curve = curve_ms(second)
-        figures |= {f"consumed_{n}_ms": v for n, v in percentiles_ms(second).items()}
-    if shortest := result.shortest_unacknowledged_ms:
-        row.lower_bounds = [n for n in figures if n.endswith("_ms") and figures[n] >= shortest]
-        row.notes.append(
-            "requests that were never acknowledged count with the time until the end of the run: "
-            "percentiles that include them are lower bounds"
-        )
-    if result.unread:  # the slowest records are missing from the histogram
-        consumed = [name for name in figures if name.startswith("consumed_")]
-        row.lower_bounds = list(dict.fromkeys(row.lower_bounds + consumed))
-    if result.busy_share:
-        figures["generator_late_ms"] = result.behind_ms
-        figures["generator_cpu_percent"] = 100 * result.busy_share
-    if result.behind_ms > 1.0:
-        row.notes.append(
-            f"the load generator itself was up to {result.behind_ms:.1f} ms late (99th percentile)"
-            ", which the latencies include: reduce the load, or stop other programs on this "
-            "machine"
-        )
-    answered = figures.get("requests_per_s", 0.0)
-    # An end-to-end load ends when the last record has been read, so this does not apply to it.
-    if 0 < answered < OVERLOADED_BELOW * result.sent_rate and not result.second_histogram:
-        row.notes.append(
-            f"{target.name} answered only {answered:,.0f} of {result.sent_rate:,.0f} requests a "
-            "second: it falls behind, and the latencies grow with the length of the measurement"
-        )
-    if not target.is_steady:
-        row.notes.append("the brokers were still getting faster when their warm-up ended")
-    if result.errors:
-        row.notes.append(f"failed requests: {by_error(result.errors)}")
-    return row
+    def _describe(self, row: Row, target: Target, spec: Load) -> None:
+        """Ask the cluster what shaped a measurement."""
+        describe_topic(row, target.bootstrap, spec.topic, spec.partitions)
+        if (known := self.report.targets[target.name])["syncs"] == durability.UNKNOWN:
+            known |= durability.observed(target, spec.topic)
 
 
 async def _controller_first(client: pegel.AsyncClient, replication: int) -> list[int]:
@@ -412,14 +364,3 @@ async def _controller_first(client: pegel.AsyncClient, replication: int) -> list
             f"the active controller, node {controller}, is not a broker, so it cannot lead"
         )
     return [controller, *(b for b in brokers if b != controller)][:replication]
-
-
-def _durability(target: Target, topic_config: dict[str, str]) -> str:
-    messages = topic_config.get("flush.messages") or target.settings.get(
-        "log.flush.interval.messages"
-    )
-    if messages == "1":
-        return "every acknowledged batch is synced"
-    if target.cluster is None:
-        return "as configured in the cluster; the topic does not require a sync"
-    return "page cache and replication (the default of both systems)"

@@ -22,11 +22,16 @@ def delayed_cluster(
 
     Clients reach the brokers directly, so they pay neither the delay nor the proxies.
     """
+    network = delayed_network(brokers, delay_ms)
+    return ProxiedCluster(brokers, settings=settings, tls=tls, direct_clients=True, network=network)
+
+
+def delayed_network(brokers: int, delay_ms: float) -> FaultyNetwork:
     network = FaultyNetwork(exact_selector())
     # A proxy takes a broker for OUTSIDE if it cannot read the broker's name, as with TLS.
     for source, target in permutations((OUTSIDE, *range(1, brokers + 1)), 2):
         network.delay(source, target, delay_ms / 1000)
-    return ProxiedCluster(brokers, settings=settings, tls=tls, direct_clients=True, network=network)
+    return network
 
 
 class ProxyLoad:

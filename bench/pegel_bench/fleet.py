@@ -203,6 +203,7 @@ def add_up(results: Sequence[LoadResult]) -> LoadResult:
         "lost",
         "doubled",
         "unread",
+        "unreplicated",
         "unarrived",
         "sent_rate",
         "cpu_seconds",

@@ -24,6 +24,7 @@ from pegel.runtime.failure_reasons import reasons_in
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError
+from pegel.testing.network import OUTSIDE, FaultyNetwork, Kind
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.processes import run_to_end, signals_held
 
@@ -125,14 +126,17 @@ class KafkaCluster:
         *,
         arbiters: int = 0,
         observers: int = 0,
+        network: FaultyNetwork | None = None,
     ) -> None:
         """Prepare a cluster without starting it.
 
         ``jars`` is a Java class path; without it, Maven downloads the jars of ``version``, 3.3 or
         newer. ``authority`` is that of a Pegel cluster, whose first node's certificate is used by
         all brokers. ``arbiters`` are further nodes that are only controllers, and ``observers``
-        further nodes that are only brokers.
+        further nodes that are only brokers. With ``network``, which is closed with the cluster, the
+        nodes reach each other through its proxies.
         """
+        self._network = network
         self._version = version
         self._authority = authority
         self.bootstrap = ""
@@ -188,7 +192,11 @@ class KafkaCluster:
     def _configure(self, i: int, clients: list[int], controllers: list[int]) -> Path:
         folder = self.data_dir / f"node-{i + 1}"
         replicas = min(3, self._broker_count)
-        voters = ",".join(f"{n + 1}@127.0.0.1:{controllers[n]}" for n in self._voters)
+        routes = {
+            n: controllers[n] if n == i else self._route(n + 1, "controller", controllers[n])
+            for n in self._voters
+        }
+        voters = ",".join(f"{n + 1}@127.0.0.1:{port}" for n, port in routes.items())
         listeners = {}
         if i not in self._arbiters:
             listeners["broker"] = f"CLIENT://127.0.0.1:{clients[i]}"
@@ -210,8 +218,10 @@ class KafkaCluster:
             "transaction.state.log.min.isr": min(2, replicas),
             "group.initial.rebalance.delay.ms": 0,
             **self._encryption(),
-            **self._settings,
         }
+        if self._network and "broker" in listeners:
+            settings |= self._listener_for_brokers(i + 1, settings)
+        settings |= self._settings
         properties = self.data_dir / f"node-{i + 1}.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         cluster_id = base64.urlsafe_b64encode(uuid.UUID(int=1).bytes).decode().rstrip("=")
@@ -221,6 +231,26 @@ class KafkaCluster:
             said = reasons_in(done.stderr or done.stdout)
             raise ClusterError(f"Apache Kafka could not format its storage: {said}")
         return properties
+
+    def _listener_for_brokers(self, node_id: int, settings: Mapping[str, object]) -> dict[str, str]:
+        """The settings with which other brokers, but not clients, go through a proxy."""
+        (port,) = self._ports.find(1)
+        protocol = "SSL" if self._authority else "PLAINTEXT"
+        added = {
+            "listeners": f"BROKERS://127.0.0.1:{port}",
+            "advertised.listeners": f"BROKERS://127.0.0.1:{self._route(node_id, 'client', port)}",
+            "listener.security.protocol.map": f"BROKERS:{protocol}",
+        }
+        longer = {name: f"{settings[name]},{value}" for name, value in added.items()}
+        return longer | {"inter.broker.listener.name": "BROKERS"}
+
+    def _route(self, node_id: int, kind: Kind, port: int) -> int:
+        """The port at which other nodes reach this port of a node."""
+        if self._network is None:
+            return port
+        (proxy,) = self._ports.find(1)
+        self._network.door(proxy, node_id, kind, ("127.0.0.1", port), source=OUTSIDE)
+        return proxy
 
     def _encryption(self) -> dict[str, str]:
         if self._authority is None:
@@ -335,5 +365,7 @@ class KafkaCluster:
                 node.process.wait()
             node.tether.cut()
         self.nodes.clear()
+        if self._network:
+            self._network.close()
         self._ports.close()
         shutil.rmtree(self.data_dir, ignore_errors=True)

@@ -48,6 +48,29 @@ def total_cpu_seconds(pids: Iterable[int]) -> float:
     return sum(map(cpu_seconds, pids))
 
 
+class ThreadMeter:
+    """Measures the processor time of some processes, with a JVM's compiler threads apart."""
+
+    def __init__(self, pids: Iterable[int]) -> None:
+        self._folders = [Path(f"/proc/{pid}/task") for pid in pids]
+        self._seconds_by_thread: dict[str, float] = {}
+        self.lap()
+
+    def lap(self) -> tuple[float, float]:
+        """The seconds of the compilers, and of all other threads, since the previous call."""
+        compiling = other = 0.0
+        for task in (task for folder in self._folders for task in folder.glob("*")):
+            with contextlib.suppress(OSError):  # the thread has ended
+                seconds = int((task / "schedstat").read_text().split()[0]) / 1e9
+                used = seconds - self._seconds_by_thread.get(task.name, 0.0)
+                self._seconds_by_thread[task.name] = seconds
+                if (task / "comm").read_text().startswith(("C1 Compiler", "C2 Compiler")):
+                    compiling += used
+                else:
+                    other += used
+        return compiling, other
+
+
 def ending_signals() -> list[int]:
     """The signals that end a run. Those that are ignored, as under nohup, stay ignored."""
     others = [number for name in _OTHER_ENDINGS if (number := getattr(signal, f"SIG{name}", 0))]

@@ -28,6 +28,7 @@ class Row:
         case: what distinguishes this measurement within the run, such as {"acks": "all"}.
         client: what generated the load: "raw", "pegel" or "librdkafka".
         round: 1, 2, …: the round of alternating targets that it belongs to.
+        compression: the codec of the stored batches, or "none"; empty if they were not sampled.
         figures: name → number; the name ends with the unit.
         lower_bounds: figures whose true value is higher, because the run ended before it was known.
         curve: points (percentile, milliseconds) of the latencies.
@@ -43,6 +44,7 @@ class Row:
     case: dict[str, Any]
     client: str = ""
     round: int = 1
+    compression: str = ""
     figures: dict[str, float] = field(default_factory=dict)
     lower_bounds: list[str] = field(default_factory=list)
     curve: list[tuple[float, float]] = field(default_factory=list)

@@ -17,7 +17,7 @@ from pegel.errors import ConnectionFailedError, NoTokenError, PegelError, is_shu
 from pegel.protocol.build import BUILD
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
-from pegel_bench.delay import delayed_cluster
+from pegel_bench.delay import delayed_cluster, delayed_network
 from pegel_bench.interpreter import is_optimized
 from pegel_bench.kafka import VERSION as KAFKA_VERSION
 from pegel_bench.kafka import KafkaCluster
@@ -48,10 +48,11 @@ class Target:
     # one.
     another: Callable[[], LocalCluster | KafkaCluster] | None = None
     timeout: float = DEFAULT_TIMEOUT
-    # False if it was still getting faster when its warm-up ended.
+    # False if its JVMs were still compiling when their latest warm-up ended.
     is_steady: bool = True
     # Each way between the brokers, through proxies in this process; None without proxies.
     delay_ms: float | None = None
+    brokers_down: list[int] = field(default_factory=list)  # at the beginning of the run
 
     @property
     def brokers(self) -> int:
@@ -80,7 +81,11 @@ def administer(target: Target, call: Callable[[pegel.AsyncClient], Awaitable[T]]
 
 
 def broker_count(target: Target) -> int:
-    """Count the brokers that are running. Raises PegelError, which tells why none is reached."""
+    """Count the brokers that are running, and note the others in ``target.brokers_down``.
+
+    Raises:
+        PegelError: it tells why no broker is reached.
+    """
     log, silence = logging.getLogger("pegel"), logging.NullHandler()
     log.addHandler(silence)  # the client's warning would only repeat the error
     try:
@@ -92,7 +97,8 @@ def broker_count(target: Target) -> int:
         raise ConnectionFailedError(f"no broker answers at {target.bootstrap}: {reason}") from error
     finally:
         log.removeHandler(silence)
-    return sum(not broker.fenced for broker in cluster.brokers)
+    target.brokers_down = [broker.node_id for broker in cluster.brokers if broker.fenced]
+    return len(cluster.brokers) - len(target.brokers_down)
 
 
 def check_own(targets: Iterable[Target], why: str) -> None:
@@ -119,7 +125,7 @@ class Plan:
     # Only one broker is a controller, and two more nodes are controllers alone.
     separate_roles: bool = False
     timeout: float = DEFAULT_TIMEOUT
-    delay_ms: float | None = None  # each way between Pegel's brokers
+    delay_ms: float | None = None  # each way between the brokers that are started here
 
     @property
     def nodes(self) -> tuple[int, int, int]:
@@ -215,6 +221,7 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
                 authority=certified,
                 arbiters=arbiters,
                 observers=observers,
+                network=None if plan.delay_ms is None else delayed_network(both, plan.delay_ms),
             )
 
         cluster = _started(make, stack)
@@ -225,6 +232,7 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
             cluster,
             dict(plan.kafka_settings),
             another=make,
+            delay_ms=plan.delay_ms,
         )
     name, equals, bootstrap = text.partition("=")
     if not equals or not name:

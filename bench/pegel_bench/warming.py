@@ -1,23 +1,64 @@
-"""Warms up a cluster until it no longer gets faster, as JVMs do while they compile."""
+"""Tells when the JVMs of Apache Kafka are warm for a load: when they have stopped compiling.
+
+The rate of the load does not show that. On two cores, it stays low and nearly level for minutes
+while the compilers work, and then doubles.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import sys
+import time
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 
-STEP_SECONDS = 10.0
-STEPS_MAX = 30
-# A rate is still rising if one of the latest steps beats all earlier ones by this factor.
-_LATEST_STEPS, _RISE = 3, 1.05
+from pegel_bench.processes import ThreadMeter
+
+SECONDS_MAX = 600.0
+# Compilers take almost half of a cold broker's processor time, and a few percent of a warm one's.
+_COMPILING_SHARE_MAX = 0.1
+# Only Linux names the threads. Elsewhere no compiler is seen, so this is the whole warm-up.
+_QUIET_SECONDS = 20.0 if sys.platform == "linux" else 90.0
 
 
-def is_rising(rates: Sequence[float]) -> bool:
-    earlier, latest = rates[:-_LATEST_STEPS], rates[-_LATEST_STEPS:]
-    return not earlier or max(latest) > _RISE * max(earlier)
+@dataclass(frozen=True, slots=True)
+class Step:
+    """One repetition of a load: its length, and the processor time of the JVMs' threads."""
+
+    seconds: float
+    compiling_seconds: float
+    other_seconds: float
 
 
-def warm_until_steady(step: Callable[[], float], at_least: int = 0) -> bool:
-    """Repeat ``step``, which returns a rate. Returns False if the rate still rises at the end."""
-    rates: list[float] = []
-    while len(rates) < STEPS_MAX and (len(rates) < at_least or is_rising(rates)):
-        rates.append(step())
-    return not is_rising(rates)
+def is_warm(steps: Sequence[Step]) -> bool:
+    """Whether the compilers have been nearly idle for long enough."""
+    seconds = compiling = total = 0.0
+    for step in reversed(steps):
+        seconds += step.seconds
+        compiling += step.compiling_seconds
+        total += step.compiling_seconds + step.other_seconds
+        if seconds >= _QUIET_SECONDS:
+            # Under a light load, the share is that of one core.
+            return compiling < _COMPILING_SHARE_MAX * max(total, seconds)
+    return False
+
+
+class JvmWarmUp:
+    """Repeat a load until ``is_over``, and call ``end_step`` after each repetition."""
+
+    def __init__(self, pids: Iterable[int]) -> None:
+        self.steps: list[Step] = []
+        self._threads = ThreadMeter(pids)
+        self._step_began = time.monotonic()
+
+    def end_step(self) -> None:
+        now = time.monotonic()
+        self.steps.append(Step(now - self._step_began, *self._threads.lap()))
+        self._step_began = now
+
+    @property
+    def seconds(self) -> float:
+        return sum(step.seconds for step in self.steps)
+
+    @property
+    def is_over(self) -> bool:
+        return is_warm(self.steps) or self.seconds > SECONDS_MAX

@@ -40,7 +40,6 @@ SHORT = ("--seconds", "0.2", "--warm-up", "0", "--partitions", "1")
         ("--delay-ms 10 --replication 1", "needs --replication 2 or more"),
         ("latency --mode one --rate 100,200", "a list of rates needs --mode open"),
         ("--delay-ms 10 -b 127.0.0.1:1", "is for brokers that are started here"),
-        ("--delay-ms 10 --compare kafka", "would delay only Pegel's brokers"),
         ("--delay-ms 10 --brokers 1", "needs at least two"),
         ("latency --acks 0 --mode one", "--acks 0 needs --mode open"),
         ("throughput --payload json --record-bytes 10", "of at least 100"),
@@ -177,10 +176,10 @@ def test_with_a_delay_no_record_is_acknowledged_by_all_before_a_round_trip():
 
 def test_the_rows_of_latency_are_ordered_by_client_then_mode_then_rate():
     run = MagicMock(targets=[])
-    run.turns.return_value = [(1, MagicMock())]
+    run.turns = lambda cases: [(1, None, case) for case in cases]
     spec = ProduceLoad(bootstrap="", topic="", rate=5)
     latency(run, spec, ["open", "one"], ["1"], ["raw", "pegel"], more_rates=[7])
-    loads = [call.args[1] for call in run.measure.call_args_list]
+    loads = [call.args[1] for call in run.run.call_args_list]
     assert [(load.driver, load.rate) for load in loads] == [
         (client, rate) for client in ("raw", "pegel") for rate in (5, 7, 0)
     ]

@@ -144,7 +144,7 @@ def test_each_ack_mode_is_measured_by_the_clients_that_can(monkeypatch, acks, ex
         return [Mock(case={}, acks=spec.acks, client=driver) for driver in drivers]
 
     monkeypatch.setattr(failover, "_once", once)
-    bench = MagicMock(targets=[], **{"turns.return_value": [(1, None)]})
+    bench = MagicMock(targets=[], turns=lambda cases, **_: [(1, None, case) for case in cases])
     spec = ProbeLoad(bootstrap="", topic="")
     failover.failover(bench, spec, ["kill"], ["raw", "pegel"], acks=acks)
     rows = [call.args[0] for call in bench.add.call_args_list]

@@ -95,6 +95,7 @@ def search(monkeypatch):
     def search(queues, modes, limit_ms=50.0):
         monkeypatch.setattr(bench_module, "run_workers", queues.run)
         monkeypatch.setattr(bench_module, "free_bytes", lambda _: None)
+        monkeypatch.setattr(Bench, "_describe", lambda *_: None)
         monkeypatch.setattr(Bench, "topic", lambda *_: contextlib.nullcontext("t"))
         target = Target("pegel", "", "1", warm=True)
         setup = {"find_rate": True, "max_p99_ms": limit_ms}
@@ -137,7 +138,7 @@ def test_a_slow_generator_is_named_and_makes_the_result_a_lower_bound(search):
     text = io.StringIO()
     glance.show(Console(file=text, width=80), report)
     assert "≥ 400 records/s" in text.getvalue()
-    assert "800 records/s  ████████████████████████  p99 " in text.getvalue()
+    assert "800 records/s  ████████████████████  p99 " in text.getvalue()
 
 
 def test_a_step_that_the_budget_cut_short_does_not_count(search):

@@ -10,7 +10,6 @@ import xml.etree.ElementTree as ElementTree
 import pytest
 from rich.console import Console
 
-from pegel_bench.bench import to_row
 from pegel_bench.fleet import add_up
 from pegel_bench.load.latencies import Latencies, curve_ms, merge, percentiles_ms
 from pegel_bench.load.spec import ConsumeLoad, LoadResult, ProduceLoad
@@ -22,6 +21,7 @@ from pegel_bench.report.metrics import Metrics
 from pegel_bench.report.page import page
 from pegel_bench.report.table import ratio_rows, show, summary_rows
 from pegel_bench.result import Row
+from pegel_bench.rows import to_row
 from pegel_bench.targets import Target
 from tests.bench.reports import report
 
@@ -72,6 +72,7 @@ def test_the_cpu_time_of_shared_brokers_counts_once() -> None:
 
 def test_the_ratios_in_json_keep_their_names() -> None:
     figures = {name: 1.0 for names in HEADLINE.values() for name in names}
+    figures["replicated_mb_per_s"] = 1.0
     rows = [
         Row(target=target, workload=workload, case={}, figures=figures)
         for workload in HEADLINE
@@ -194,12 +195,12 @@ def test_labels_of_events_a_millisecond_apart_do_not_overlap() -> None:
 def test_the_markdown_report_contains_the_conditions_of_the_run() -> None:
     found = report(row("pegel", 1, 100))
     found.setup |= {"replication": 3, "min.insync.replicas": 2, "rounds": 5, "first_warm_up": 8.0}
-    found.targets["pegel"]["durability"] = "page cache"
+    found.targets["pegel"]["syncs"] = "writes are not synced"
     text = markdown(found)
     for part in (
-        "replicas 3; min.insync.replicas 2; rounds 5",
+        "Replication factor 3, min.insync.replicas=2, writes are not synced",
         "seed 0",
-        "pegel: page cache",
+        "Rounds 5",
         "of warm-up before the first 8.0",
     ):
         assert part in text
@@ -319,5 +320,5 @@ def test_a_cluster_that_falls_behind_the_requested_rate_is_reported(
 def test_the_reported_rate_is_one_that_followers_sustain() -> None:
     result = LoadResult(seconds=2.0, bytes=300_000_000, requests=300, replication_seconds=1.0)
     figures = to_row(result, Target("pegel", "h:1", "1"), {}, "throughput", 1).figures
-    assert figures["mb_per_s"] == 150
+    assert figures["mb_per_s"] == 100
     assert figures["replicated_mb_per_s"] == 100

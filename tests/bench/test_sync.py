@@ -3,19 +3,11 @@
 import json
 import subprocess
 import sys
-from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
 
 from pegel_bench.cli import bench
-from pegel_bench.report.modes import conditions
-
-
-def test_the_report_names_the_flush_time_if_the_disk_is_here():
-    assert conditions(SimpleNamespace(setup={"sync": True})) == "Each write is synced."
-    measured = SimpleNamespace(setup={"sync": True, "flush_ms": 5.123})
-    assert conditions(measured) == "Each write is synced, a flush of this disk takes 5.12 ms."
 
 
 def test_a_contradicting_topic_setting_is_refused():

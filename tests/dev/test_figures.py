@@ -5,6 +5,7 @@ import random
 import re
 from dataclasses import replace
 from statistics import mean
+from unittest.mock import patch
 from xml.etree import ElementTree
 
 import pytest
@@ -16,12 +17,14 @@ from dev.measure.figures.applications import figures_in
 from dev.measure.figures.catalogue import FIGURES, LARGE_MOVE, SECTIONS, SINGLE_MOVE, TABLES
 from dev.measure.figures.kafka_tools import consumer_rate, producer_rate
 from dev.measure.figures.machine import OtherLoad
-from dev.measure.figures.measuring import PARTS
+from dev.measure.figures.measuring import PARTS, SteadyBench
 from dev.measure.figures.result import IncompleteError, Result, Run, values_of
 from pegel.errors import PegelError
+from pegel_bench.bench import Watcher
+from pegel_bench.fleet import Interrupt
 from pegel_bench.load.values import json_values
 from pegel_bench.result import Row
-from pegel_bench.warming import STEPS_MAX, warm_until_steady
+from pegel_bench.targets import Target
 
 BY_KEY = {figure.key: figure for figure in FIGURES}
 
@@ -38,7 +41,7 @@ def result_with(**figures):
 
 def rows_of_one_round():
     cases = {(f.workload, tuple(f.case.items()), tuple(f.systems)) for f in FIGURES}
-    names = {name for figure in FIGURES for name in figure.names}
+    names = {figure.name for figure in FIGURES}
     return [
         Row(
             target=system,
@@ -113,7 +116,7 @@ def test_nothing_is_measured_for_publication_on_a_python_without_optimizations(m
     assert "make figures PYTHON=" in done.output
 
 
-def test_each_table_names_the_runs_of_its_rows():
+def test_only_the_method_names_the_commits():
     (old,) = result_with().runs
     values = {f.key: old.figures[f.key] for f in TABLES["footprint"]}
     result = Result((old,)).with_run(replace(old, commit="4567cdef", figures=values))
@@ -122,8 +125,8 @@ def test_each_table_names_the_runs_of_its_rows():
         page = tables.fill(f"<!-- figures: {name} -->\n<!-- end -->", result)
         return [commit for commit in ("0123abcd", "4567cdef") if commit in page]
 
-    assert commits("batches") == ["0123abcd"]
-    assert commits("footprint") == ["4567cdef"]
+    assert commits("run") == ["0123abcd", "4567cdef"]
+    assert commits("footprint") == []
     assert commits("summary") == []
 
 
@@ -225,11 +228,27 @@ def test_our_client_is_compared_with_the_better_of_the_others():
     assert "**2.0 × slower**" in page
 
 
-def test_a_warm_up_outlasts_a_plateau_but_does_not_go_on_for_ever():
-    rates = iter([10, 20, 20, 19, 30, 31, 29, 30, 99])
-    assert warm_until_steady(rates.__next__)
-    assert list(rates) == [99]
-    assert not warm_until_steady((2**step for step in range(STEPS_MAX)).__next__)
+def published_reads(kafka_rates):
+    targets = [Target(name, "", "") for name in ("pegel", "kafka")]
+    with patch("pegel_bench.bench.free_bytes", return_value=None):
+        bench = SteadyBench(targets, Watcher(print, print), Interrupt(), {}, rounds=5)
+    for number, target, _ in bench.turns(["read"]):
+        figures = {"mb_per_s": kafka_rates[number - 1] if target.name == "kafka" else 100 + number}
+        bench.add(Row(target=target.name, workload="consume", case={}, figures=figures))
+    return values_of(bench.report.rows, 5, [BY_KEY["read"]])["read"]
+
+
+def test_rounds_are_added_for_both_systems_until_the_last_five_are_level():
+    assert published_reads([50, 52, 49, 51, 50])["pegel"] == [101, 102, 103, 104, 105]
+    assert published_reads([10, 20, 50, 51, 52, 53, 50]) == {
+        "pegel": [103, 104, 105, 106, 107],
+        "kafka": [50, 51, 52, 53, 50],
+    }
+
+
+def test_rounds_that_keep_rising_are_not_published():
+    with pytest.raises(IncompleteError, match=r"kafka, reading .* still getting faster"):
+        published_reads(range(10, 101, 10))
 
 
 @pytest.mark.parametrize(

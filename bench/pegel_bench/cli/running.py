@@ -99,7 +99,6 @@ def run(
                     setup["flush_ms"] = flush_ms(found[0].cluster.data_dir)
             if options.first_warm_up is None:
                 options.first_warm_up = 8.0 if len(found) > 1 else 0.0
-            setup["first_warm_up"] = options.first_warm_up
 
             def update(text: str, phase: str, figures: list[dict[str, Any]]) -> None:
                 screen.update(text, phase, figures)
@@ -119,6 +118,7 @@ def run(
                 replication=replication,
                 min_insync=min_insync,
                 seed=options.seed,
+                first_warm_up=options.first_warm_up,
                 topic_config=topic_config,
                 budget_bytes=int(options.budget * 1e6) if options.budget else None,
             )

@@ -192,7 +192,7 @@ class Generated(Shared):
     first_warm_up: float | None = option(
         type=Number(min=0.0),
         help="Seconds of load before the first measurement of each cluster "
-        "(Apache Kafka's JVMs go on until their rate stops rising).  "
+        "(Apache Kafka's JVMs go on until they stop compiling).  "
         "[default: 0; 8 with --compare]",
     )
     processes: int = option(
@@ -287,10 +287,6 @@ def check_delay(options: Shared) -> None:
         raise click.UsageError(
             f"--delay-ms is for brokers that are started here, but {bootstrap_source()} names an "
             f"existing cluster: leave --delay-ms out, or {how_to_start_own()}"
-        )
-    if "kafka" in options.compare:
-        raise click.UsageError(
-            "--delay-ms would delay only Pegel's brokers: it cannot be used with --compare kafka"
         )
     if options.brokers < 2:
         raise click.UsageError("--delay-ms is the delay between brokers: it needs at least two")

@@ -37,7 +37,7 @@ class _Baseline(Shared):
     first_warm_up: float | None = option(
         type=Number(min=0.0),
         help="Seconds of load before the first measurement of each cluster (Apache "
-        "Kafka's JVMs go on until their rate stops rising).  [default: 0; 8 with --compare]",
+        "Kafka's JVMs go on until they stop compiling).  [default: 0; 8 with --compare]",
     )
     markdown_file: str | None = option(
         "--markdown",

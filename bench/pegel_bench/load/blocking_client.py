@@ -5,7 +5,7 @@ from __future__ import annotations
 import selectors
 import socket
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import TypeVar
 
 from pegel.cluster.network.connection import CLIENT_NAME
@@ -112,6 +112,11 @@ class BlockingClient:
             len(p.isr_nodes) == len(p.replica_nodes) for t in topics for p in t.partitions
         )
 
+    def out_of_sync(self, topic: str) -> list[int]:
+        """The brokers that have a replica which is not in sync. Raises ConnectionFailedError."""
+        partitions = (p for found in self._metadata(topic).topics for p in found.partitions)
+        return sorted({n for p in partitions for n in p.replica_nodes if n not in p.isr_nodes})
+
     def all_in_sync(self) -> bool:
         """Like ``in_sync``, for all existing topics. Raises ConnectionFailedError."""
         request = MetadataRequest(topics=None, allow_auto_topic_creation=False)
@@ -170,32 +175,38 @@ class BlockingClient:
 
     def end_offset(self, topic: str, partition: int) -> int:
         """The high watermark. Raises OSError, PegelError."""
-        return self._offset(topic, partition, _LATEST)
+        return self._offsets(topic, [partition], _LATEST)[partition]
+
+    def end_offsets(self, topic: str, partitions: Iterable[int]) -> dict[int, int]:
+        """The high watermarks, with one request to each leader. Raises OSError, PegelError."""
+        return self._offsets(topic, partitions, _LATEST)
 
     def log_end_offset(self, topic: str, partition: int) -> int:
         """The end of the leader's log, replicated or not. Raises OSError, PegelError."""
-        return self._offset(topic, partition, _LATEST, _DEBUGGING)
+        return self._offsets(topic, [partition], _LATEST, _DEBUGGING)[partition]
 
     def start_offset(self, topic: str, partition: int) -> int:
         """The first offset that has not been deleted. Raises OSError, PegelError."""
-        return self._offset(topic, partition, _EARLIEST)
+        return self._offsets(topic, [partition], _EARLIEST)[partition]
 
-    def _offset(self, topic: str, partition: int, which: int, replica: int = _CONSUMER) -> int:
-        request = ListOffsetsRequest(
-            replica_id=replica,
-            topics=[
-                ListOffsetsTopic(
-                    name=topic,
-                    partitions=[ListOffsetsPartition(partition_index=partition, timestamp=which)],
-                )
-            ],
-        )
-        address = self._leader(topic, partition)
-        response = self.ask(address, request, _LIST_OFFSETS_VERSION, ListOffsetsResponse)
-        found = response.topics[0].partitions[0]
-        if found.error_code:
-            raise broker_error(found.error_code, f"{topic}-{partition}")
-        return found.offset
+    def _offsets(
+        self, topic: str, partitions: Iterable[int], which: int, replica: int = _CONSUMER
+    ) -> dict[int, int]:
+        by_leader: dict[Address, list[ListOffsetsPartition]] = {}
+        for partition in partitions:
+            wanted = ListOffsetsPartition(partition_index=partition, timestamp=which)
+            by_leader.setdefault(self._leader(topic, partition), []).append(wanted)
+        offsets = {}
+        for address, of_leader in by_leader.items():
+            request = ListOffsetsRequest(
+                replica_id=replica, topics=[ListOffsetsTopic(name=topic, partitions=of_leader)]
+            )
+            response = self.ask(address, request, _LIST_OFFSETS_VERSION, ListOffsetsResponse)
+            for found in response.topics[0].partitions:
+                if found.error_code:
+                    raise broker_error(found.error_code, f"{topic}-{found.partition_index}")
+                offsets[found.partition_index] = found.offset
+        return offsets
 
     def fetch(self, topic: str, partition: int, offset: int, max_bytes: int) -> memoryview:
         """Record batches from ``offset`` on; empty if there are none within 100 ms.

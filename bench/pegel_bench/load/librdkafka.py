@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import random
 import time
 from collections import Counter
@@ -73,6 +74,9 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
         if not started and (now >= warm_end or allowance.is_spent):
             allowance.end_warm_up()
             producer.flush(_CLOSE_WAIT)
+            with contextlib.closing(BlockingClient(spec.bootstrap)) as client:
+                # Work that is left over from the warm-up must not be measured.
+                await_replicas(client, spec.topic, written, spec.drain)
             started = time.perf_counter()
             end, warm = end if spec.records else started + spec.seconds, queued
         if not allowance.take(chunk):
@@ -128,7 +132,9 @@ def _look(spec: ProduceLoad, control: Control, written: Counter[int], result: Lo
     client = BlockingClient(spec.bootstrap)
     try:
         if spec.acks >= 0:
-            seconds, _ = await_replicas(client, spec.topic, ledger.ends(), spec.drain)
+            seconds, result.unreplicated = await_replicas(
+                client, spec.topic, ledger.ends(), spec.drain
+            )
             if spec.acks:
                 result.replication_seconds = seconds
             else:

@@ -79,6 +79,8 @@ class _OwnProduce:
         result.histogram = self._latencies.encode()
         result.errors, result.interrupted = self._errors, self._control.stopped
         result.behind_ms = self._behind.histogram.at(99) / 1000
+        for partition, records in self._unacknowledged.items():  # no other load uses the topic
+            self._ledger.add(partition, 0, records)
         client = BlockingClient(spec.bootstrap)
         check(client, spec, self._control, self._ledger, result)
         client.close()
@@ -116,14 +118,25 @@ class _OwnProduce:
                 await self._open_loop(producers)
             else:
                 await self._closed_loop(producers)
-            if spec.acks >= 0:
-                await asyncio.gather(*(producer.flush() for producer in producers))
-                await asyncio.to_thread(self._await_replicas)
+            await self._drain(producers)
+
+    async def _drain(self, producers: list[Producer]) -> None:
+        if self._spec.acks >= 0:
+            await asyncio.gather(*(producer.flush() for producer in producers))
+            await asyncio.to_thread(self._await_replicas)
 
     async def _closed_loop(self, producers: list[Producer]) -> None:
         spec = self._spec
-        self._warm_end = time.perf_counter() + (0 if spec.records else spec.warm_up)
-        self._end = math.inf
+        if spec.warm_up and not spec.records:
+            await self._write_for(spec.warm_up, producers)
+            await self._drain(producers)  # work that is left over must not be measured
+        self._begin(time.perf_counter())
+        await self._write_for(math.inf if spec.records else spec.seconds, producers)
+        self._result.notes += self._allowance.notes
+
+    async def _write_for(self, seconds: float, producers: list[Producer]) -> None:
+        spec = self._spec
+        self._end = time.perf_counter() + seconds
         writers = [
             asyncio.create_task(self._write(producer, p))
             for _ in range(spec.in_flight * spec.connections)
@@ -131,7 +144,6 @@ class _OwnProduce:
             for p in spec.own_partitions
         ]
         await asyncio.gather(*writers)
-        self._result.notes += self._allowance.notes
 
     async def _write(self, producer: Producer, partition: int) -> None:
         """Make one call after another."""
@@ -145,9 +157,6 @@ class _OwnProduce:
     def _over(self) -> bool:
         now = time.perf_counter()
         spec = self._spec
-        if (now >= self._warm_end or self._allowance.is_spent) and not self._measuring:
-            self._begin(now)
-            self._end = math.inf if spec.records else now + spec.seconds
         self._tick(now)
         enough = 0 < spec.max_bytes <= self._result.bytes or 0 < spec.records <= self._result.sent
         return bool(now >= self._end or enough or self._allowance.is_spent or self._control.stopped)
@@ -262,15 +271,12 @@ class _OwnProduce:
     def _await_replicas(self) -> None:
         """With acks=0 and 1, brokers still have work to do after the last response, if any."""
         spec, result = self._spec, self._result
-        for partition, records in self._unacknowledged.items():  # no other load uses the topic
-            self._ledger.add(partition, 0, records)
+        ends = self._ledger.ends() if spec.acks else self._unacknowledged
         client = BlockingClient(spec.bootstrap)
         try:
-            seconds, missing = await_replicas(client, spec.topic, self._ledger.ends(), spec.drain)
+            seconds, result.unreplicated = await_replicas(client, spec.topic, ends, spec.drain)
         finally:
             client.close()
-        if missing:
-            result.notes.append(f"{missing} records not replicated after {seconds:.0f} s")
         if spec.acks:
             result.replication_seconds = seconds
         else:

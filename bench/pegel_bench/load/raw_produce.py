@@ -406,11 +406,9 @@ class RawProduce:
             self._tick(time.perf_counter())
 
         ends = self.ledger.ends() if self.spec.acks else self._sent_to
-        seconds, missing = await_replicas(
+        seconds, self.result.unreplicated = await_replicas(
             self._client, self.spec.topic, ends, self.spec.drain, pause
         )
-        if missing:
-            self.result.notes.append(f"{missing} records not replicated after {seconds:.0f} s")
         if self.spec.acks:
             self.result.replication_seconds = seconds
         else:

@@ -30,21 +30,15 @@ def await_replicas(
         PegelError: no broker responds, or a partition has no leader for a long time.
     """
     started = time.perf_counter()
-    missing = 0
-    for partition, end in sorted(ends.items()):
-        while (reached := _high_watermark(client, topic, partition)) < end:
-            waited = time.perf_counter() - started
-            if waited > longest_wait:
-                missing += end - reached
-                break
-            pause(max(_SHORTEST_PAUSE, _PAUSE_SHARE * waited))
-    return time.perf_counter() - started, missing
-
-
-def _high_watermark(client: BlockingClient, topic: str, partition: int) -> int:
-    """0 if the leader has just changed: ask again. Raises PegelError."""
-    try:
-        return client.end_offset(topic, partition)
-    except (OSError, PegelError):
-        client.leaders(topic, partition + 1)
-        return 0
+    lacking = {partition: end for partition, end in ends.items() if end}
+    while lacking:
+        try:
+            reached = client.end_offsets(topic, lacking)
+            lacking = {p: ends[p] - end for p, end in reached.items() if end < ends[p]}
+        except (OSError, PegelError):  # a leader has just changed
+            client.leaders(topic, max(lacking) + 1)
+        waited = time.perf_counter() - started
+        if not lacking or waited > longest_wait:
+            break
+        pause(max(_SHORTEST_PAUSE, _PAUSE_SHARE * waited))
+    return time.perf_counter() - started, sum(lacking.values())

@@ -263,6 +263,7 @@ class LoadResult:
         seconds: from the first measured send to the last measured response.
         sent, acknowledged, failed, lost, doubled: records.
         unread: records that did not reach a consumer in time; the log may well have them.
+        unreplicated: records that the followers still lacked when the wait for them ended.
         unarrived: with acks=0, records by which the log is too short; they may still be on the way.
         shortest_unacknowledged_ms: percentiles from there on are lower bounds, because something
             was never acknowledged; 0 if everything was.
@@ -288,6 +289,7 @@ class LoadResult:
     lost: int = 0
     doubled: int = 0
     unread: int = 0
+    unreplicated: int = 0
     unarrived: int = 0
     verified: bool = False
     shortest_unacknowledged_ms: float = 0.0

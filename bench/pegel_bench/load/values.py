@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import random
 from collections.abc import Iterator, Sequence
-from itertools import accumulate, chain, cycle
+from itertools import accumulate, chain, cycle, islice
 
 from pegel_bench.load.payloads import payloads_in
 from pegel_bench.load.spec import ProduceLoad
@@ -13,7 +13,9 @@ from pegel_bench.load.spec import ProduceLoad
 # With a smaller mean, the fields of a JSON event would make the records longer than requested.
 JSON_BYTES_MIN = 100
 _KINDS = ("view", "click", "add to cart", "purchase")
-_PATH = "/shop/garden/tools/offers"
+# A path has steps such as "/garden/5f03c1", which compress to about a third, like real events.
+_FOLDERS = ("basket", "garden", "images", "offers", "orders", "search", "sports", "stores")
+_STEP_BYTES = len("/garden/5f03c1")
 # Values repeat only after more bytes than a usual batch has, or compression would remove them.
 _UNIQUE_BYTES = 4_000_000
 _UNIQUE_RECORDS_MAX = 100_000
@@ -37,12 +39,16 @@ class Values:
     def __init__(self, spec: ProduceLoad) -> None:
         self._record_bytes = spec.record_bytes
         self._generate = json_values if spec.json_values else values_of
-        self._lines = payloads_in(spec.payload_file) if spec.payload_file else []
+        lines = payloads_in(spec.payload_file) if spec.payload_file else []
+        random.Random(spec.seed).shuffle(lines)
+        # No line comes again before all the others have come.
+        self._lines = cycle(lines) if lines else None
 
     def batch(self, rng: random.Random, records: int) -> list[bytes]:
         """Return this many values; fewer lines, if they would make the batch too large."""
         if self._lines:
-            return _fitting(rng.choices(self._lines, k=records), records * self._record_bytes)
+            drawn = rng.sample(list(islice(self._lines, records)), records)
+            return _fitting(drawn, records * self._record_bytes)
         return self._generate(rng, records, self._record_bytes)
 
     def endless(self, rng: random.Random) -> Iterator[bytes]:
@@ -76,6 +82,7 @@ def json_values(rng: random.Random, records: int, record_bytes: int) -> list[byt
         }
         length = record_bytes + rng.randint(-(record_bytes // 4), record_bytes // 4)
         room = max(0, length - len(json.dumps(event)))
-        event["path"] = (_PATH * (1 + room // len(_PATH)))[:room]
+        folders = rng.choices(_FOLDERS, k=1 + room // _STEP_BYTES)
+        event["path"] = "".join(f"/{name}/{rng.getrandbits(24):06x}" for name in folders)[:room]
         values.append(json.dumps(event).encode())
     return values

@@ -38,7 +38,7 @@ _UNDER_FULL_LOAD = _Fact("throughput", "Median latency under full load", f.P50, 
 _FACTS = (
     _Fact(HIGHEST_RATE, "Highest rate", f.RECORDS, (f.MEGABYTES,)),
     _Fact(HIGHEST_RATE, "p99 latency at that rate", f.LIMITED_P99),
-    _Fact("throughput", "Throughput", f.MEGABYTES, (f.RECORDS, f.REPLICATED)),
+    _Fact("throughput", "Throughput", f.MEGABYTES, (f.RECORDS,)),
     _UNDER_FULL_LOAD,
     _Fact("latency", "Median latency", f.P50, (f.P99, _AT)),
     _Fact("latency", "Median until consumed", f.CONSUMED_P50, (f.CONSUMED_P99, _AT)),
@@ -101,14 +101,15 @@ def _entry(report: Report, mode: str, fact: _Fact, rows: Sequence[Row]) -> str:
     def rounds_of(target: str, of_mode: str) -> list[Row]:
         return [row for row in rows if row.target == target and row.mode == of_mode]
 
-    medians = {
-        (target, each): summary.median
+    summaries = {
+        (target, each): summary
         for target in report.targets
         for each in RISKS
         if (summary := figure_summary(rounds_of(target, each), fact.figure.name))
     }
+    full = max((summary.high for summary in summaries.values()), default=0.0) or 1.0
     out = []
-    for target in (target for target in report.targets if (target, mode) in medians):
+    for target in (target for target in report.targets if (target, mode) in summaries):
         rounds = rounds_of(target, mode)
         whose = f" <span>{escape(target)}</span>" if len(report.targets) > 1 else ""
         more = (
@@ -118,7 +119,7 @@ def _entry(report: Report, mode: str, fact: _Fact, rows: Sequence[Row]) -> str:
         )
         out += [
             f'<div><b class="amount">{escape(fact.figure.median(rounds))}</b>{whose}</div>',
-            bar(medians[target, mode] / (max(medians.values()) or 1.0), f"acks-{mode}"),
+            bar(summaries[target, mode], full, f"acks-{mode}"),
             *(f"<small>{escape(text)}</small>" for text in more),
         ]
     missing = (

@@ -17,12 +17,11 @@ from pegel_bench.report.figures import (
     OFFERED,
     P50,
     P99,
-    REPLICATED,
     Figure,
     figure_of,
 )
 from pegel_bench.report.modes import RISKS
-from pegel_bench.result import RATE_STEPS, Report, Row, figure_summary, grouped
+from pegel_bench.result import RATE_STEPS, Report, Row, Summary, figure_summary, grouped
 
 _TARGET_COLOURS = 4
 _DASHES = 3
@@ -43,8 +42,13 @@ def colour(row: Row, report: Report) -> str:
     return f"target-{list(report.targets).index(row.target) % _TARGET_COLOURS}"
 
 
-def bar(share: float, css: str) -> str:
-    return f'<div class="bar {css}"><i style="width:{100 * share:.1f}%"></i></div>'
+def bar(rounds: Summary, full: float, css: str) -> str:
+    """A bar for the median, with a whisker from the lowest round to the highest."""
+    drawn = f'<i style="width:{rounds.median / full:.1%}"></i>'
+    if rounds.high > rounds.low:
+        place = f"left:{rounds.low / full:.1%};right:{1 - rounds.high / full:.1%}"
+        drawn += f'<span class="whisker" style="{place}"></span>'
+    return f'<div class="bar {css}">{drawn}</div>'
 
 
 def charts(report: Report, rows: Sequence[Row], *, with_bars: bool) -> list[str]:
@@ -95,20 +99,19 @@ def _bars(report: Report, rows: Sequence[Row]) -> Iterator[str]:
     workload = rows[0].workload
     same = [key for key in rows[0].case if len({row.case.get(key) for row in rows}) == 1]
     cases = [rounds for by_target in grouped(rows).values() for rounds in by_target.values()]
-    # Only acks=1 has a separate rate of replication, so that says nothing about the other modes.
-    for name in (name for name in HEADLINE[workload] if name != REPLICATED.name):
+    for name in HEADLINE[workload]:
         figure = figure_of(workload, name)
         found = [(rounds, summary) for rounds in cases if (summary := figure_summary(rounds, name))]
         if len(found) < 2:
             continue
-        longest = max(summary.median for _, summary in found) or 1.0
+        longest = max(summary.high for _, summary in found) or 1.0
         lines = []
         for rounds, summary in found:
             label = _name(report, rounds[0], case_words(rounds[0].case, *same))
             lines.append(
                 f'<div class="line"><span>{escape(label)}</span>'
                 f'<b class="amount">{escape(figure.median(rounds))}</b></div>'
-                + bar(summary.median / longest, colour(rounds[0], report))
+                + bar(summary, longest, colour(rounds[0], report))
             )
         better = "Less is better." if figure.less_is_better else "More is better."
         yield _chart(figure, _title(figure), better, "".join(lines))

@@ -32,6 +32,13 @@ class Figure(NamedTuple):
             return ""
         return f"{self.at_least(rounds)}{self.number(summary.median)} {self.unit}".strip()
 
+    def spread(self, rounds: Sequence[Row]) -> str:
+        """The lowest and the highest of these rounds; "" unless there are several."""
+        summary = figure_summary(rounds, self.name)
+        if summary is None or summary.rounds < 2:
+            return ""
+        return f"{self.number(summary.low)}-{self.number(summary.high)}"
+
     def at_least(self, rounds: Sequence[Row]) -> str:
         """The sign that precedes a lower bound; otherwise ""."""
         return "≥ " if any(self.name in row.lower_bounds for row in rounds) else ""
@@ -58,10 +65,12 @@ def _cpu_for_each(what: str) -> Figure:
     return Figure("cpu_us_per_request", "broker CPU", f"µs/{what}")
 
 
+# In every ack mode, the clock of a rate runs until the replicas have the records.
 MEGABYTES = Figure("mb_per_s", "", "MB/s", less_is_better=False)
-# With acks=1, rates count up to the last response, but processor time until all replicas have
-# caught up: sustained throughput cannot exceed this rate.
+# Only programs get this one, and only with acks=1: it is an older name of MEGABYTES.
 REPLICATED = Figure("replicated_mb_per_s", "replicated", "MB/s", less_is_better=False)
+# Until the last response. With acks=1, a cluster can keep that rate up only for a while.
+_ACKNOWLEDGED_RATE = Figure("acknowledged_mb_per_s", "acked", "MB/s", less_is_better=False)
 RECORDS = _rate("records_per_s", "records/s")
 OFFERED = Figure("offered_per_s", "offered", "records/s", less_is_better=False, is_whole=True)
 _REQUESTS = _rate("requests_per_s", "requests/s")
@@ -85,7 +94,7 @@ COLUMNS: dict[str, tuple[Figure, ...]] = {
     "throughput": (
         MEGABYTES,
         RECORDS,
-        REPLICATED,
+        _ACKNOWLEDGED_RATE,
         P50,
         P99,
         Figure("cpu_ms_per_mb", "broker CPU", "ms/MB"),
@@ -183,7 +192,7 @@ COLUMNS: dict[str, tuple[Figure, ...]] = {
 }
 # The figures that are charted, and compared between targets.
 HEADLINE: dict[str, tuple[str, ...]] = {
-    "throughput": ("mb_per_s", "replicated_mb_per_s", "cpu_ms_per_mb"),
+    "throughput": ("mb_per_s", "cpu_ms_per_mb"),
     "latency": ("p50_ms", "p99_ms", "p99.9_ms"),
     HIGHEST_RATE: ("records_per_s",),
     RATE_STEPS: (),
@@ -209,6 +218,11 @@ HEADLINE: dict[str, tuple[str, ...]] = {
     ),
     "sweep": ("requests_per_s", "cpu_us_per_request"),
 }
+
+
+def older_names(workload: str) -> tuple[Figure, ...]:
+    """The figures that JSON's ratios and the metrics have besides those that people see."""
+    return (REPLICATED,) if workload == "throughput" else ()
 
 
 def figure_of(workload: str, name: str) -> Figure:

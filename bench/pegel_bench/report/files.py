@@ -7,7 +7,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TextIO
 
-from pegel_bench.report.figures import Figure
+from pegel_bench.report.figures import Figure, older_names
 from pegel_bench.report.table import ratio_rows
 from pegel_bench.result import Report
 from pegel_bench.verdict import judge
@@ -53,7 +53,7 @@ def document(report: Report) -> dict[str, object]:
                     strict=False,
                 )
             )
-            for line in ratio_rows(report, _ratio_name)
+            for line in ratio_rows(report, _ratio_name, older_names)
         ],
         "goals": [
             {
@@ -110,10 +110,15 @@ def csv_into(report: Report, file: TextIO) -> None:
                 row.client,
                 row.round,
                 *(row.case.get(c, "") for c in cases),
-                *(f"{row.figures[f]:.6g}" if f in row.figures else "" for f in figures),
+                *(_plain(row.figures[f]) if f in row.figures else "" for f in figures),
                 row.verified,
                 row.ok,
                 *machine.values(),
                 setup["seed"],
             ]
         )
+
+
+def _plain(value: float) -> str:
+    """Six significant digits, but every digit of a large count."""
+    return f"{value:.0f}" if abs(value) >= 1e5 else f"{value:.6g}"

@@ -10,12 +10,22 @@ from rich.table import Table
 from rich.text import Text
 
 from pegel_bench.cases import case_words
+from pegel_bench.report.conditions import conditions, listed
 from pegel_bench.report.figures import LIMITED_P99, MEGABYTES, OFFERED, P50, P99, RECORDS, Figure
-from pegel_bench.report.modes import RISKS, conditions, limited_latency, listed
+from pegel_bench.report.modes import RISKS, limited_latency
 from pegel_bench.report.table import show_findings
-from pegel_bench.result import HIGHEST_RATE, RATE_STEPS, Report, Row, figure_summary, grouped
+from pegel_bench.result import (
+    HIGHEST_RATE,
+    RATE_STEPS,
+    Report,
+    Row,
+    Summary,
+    figure_summary,
+    grouped,
+    summarize,
+)
 
-_BAR_WIDTH = 24
+_BAR_WIDTH = 20
 # In the curve of a search, a full bar is this many times the limit.
 _FULL_BAR_LIMITS = 2
 
@@ -23,7 +33,7 @@ _FULL_BAR_LIMITS = 2
 @dataclass(frozen=True, slots=True)
 class _Bar:
     label: str
-    value: float
+    rounds: Summary
     words: str
 
 
@@ -31,6 +41,11 @@ def show(console: Console, report: Report) -> None:
     """Print the result of ``pegel bench acks``, or of ``--find-rate``."""
     is_search = report.setup["find_rate"]
     (_show_search if is_search else _show_fixed_loads)(console, report)
+    if (rounds := max(row.round for row in report.rows)) > 1:
+        legend = (
+            f"Medians of {rounds} rounds; {_blocks(console)[1]} spans the lowest to the highest."
+        )
+        console.print(Text(f"\n{legend}"))
     console.print(Text("\nWhat each mode risks", "bold"))
     risks = Table.grid(padding=(0, 2))
     for mode, risk in RISKS.items():
@@ -39,10 +54,10 @@ def show(console: Console, report: Report) -> None:
     console.print(
         Text("`pegel bench failover --acks 0,1,all` kills a leader and counts the losses.")
     )
-    method = conditions(report)
-    if report.ok and all(row.verified for row in report.rows):
-        method += " Every acknowledged record was found in the log."
-    console.print(Text(f"\n{method} {'--json' if is_search else '--details'} shows all figures."))
+    console.print(Text(f"\n{conditions(report)}"))
+    is_checked = report.ok and all(row.verified for row in report.rows)
+    found = "Every acknowledged record was found in the log. " if is_checked else ""
+    console.print(Text(f"{found}{'--json' if is_search else '--details'} shows all figures."))
     show_findings(console, report)
 
 
@@ -85,7 +100,7 @@ def _step_bar(row: Row, limit: float) -> _Bar:
     words = f"p99 {LIMITED_P99.median([row]) or '?'}"
     if not row.figures["held"]:
         words += ", too slow" if p99 > limit else ", records pile up"
-    return _Bar(OFFERED.median([row]).rjust(len("100,000 records/s")), p99, words)
+    return _Bar(OFFERED.median([row]).rjust(len("100,000 records/s")), summarize([p99]), words)
 
 
 def _name(report: Report, row: Row, *without: str) -> str:
@@ -101,33 +116,46 @@ def _bars(
         for rounds in by_target.values():
             if summary := figure_summary(rounds, figure.name):
                 name = _name(report, rounds[0], *same).replace("open loop ", "")
-                yield _Bar(name, summary.median, describe(rounds))
+                yield _Bar(name, summary, describe(rounds))
 
 
 def _rates(rows: Sequence[Row]) -> str:
-    return f"{MEGABYTES.median(rows)}, {RECORDS.median(rows)}"
+    return f"{_with_spread(MEGABYTES, rows)}, {RECORDS.median(rows)}"
 
 
 def _latencies(rows: Sequence[Row]) -> str:
-    return f"median {P50.median(rows)}, p99 {P99.median(rows)}"
+    return f"median {_with_spread(P50, rows)}, p99 {P99.median(rows)}"
 
 
 def _highest(rows: Sequence[Row]) -> str:
     return f"{RECORDS.median(rows)}, {MEGABYTES.median(rows)}"
 
 
+def _with_spread(figure: Figure, rows: Sequence[Row]) -> str:
+    spread = figure.spread(rows)
+    return f"{figure.median(rows)} ({spread})" if spread else figure.median(rows)
+
+
+def _blocks(console: Console) -> tuple[str, str]:
+    """The characters for what every round reached, and for what only some reached."""
+    return ("#", "-") if console.options.ascii_only else ("█", "░")
+
+
 def _show_bars(console: Console, title: str, bars: Sequence[_Bar], full: float = 0.0) -> None:
     """``full``: the value that fills a bar; by default the highest."""
     if not bars:
         return
-    full = full or max(bar.value for bar in bars) or 1.0
-    block = "#" if console.options.ascii_only else "█"
+    full = full or max(bar.rounds.high for bar in bars) or 1.0
+    solid, light = _blocks(console)
     chart = Table.grid(padding=(0, 2))
     chart.add_column(overflow="fold")
     chart.add_column(width=_BAR_WIDTH, style="cyan")
     chart.add_column(overflow="fold")
     for bar in bars:
-        blocks = max(bar.value > 0, round(_BAR_WIDTH * min(bar.value / full, 1.0)))
-        chart.add_row(Text(bar.label), block * blocks, bar.words)
+        low, high = (
+            max(value > 0, round(_BAR_WIDTH * min(value / full, 1.0)))
+            for value in (bar.rounds.low, bar.rounds.high)
+        )
+        chart.add_row(Text(bar.label), solid * low + light * (high - low), bar.words)
     console.print(Text(f"\n{title}", "bold"))
     console.print(chart)

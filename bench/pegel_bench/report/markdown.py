@@ -6,13 +6,12 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from pegel_bench.report import costs, goals
+from pegel_bench.report.conditions import conditions
 from pegel_bench.report.table import ratio_rows, summary_rows
 from pegel_bench.result import Report
 from pegel_bench.verdict import judge
 
 _SETUP = {
-    "replication": "replicas",
-    "min.insync.replicas": "min.insync.replicas",
     "rounds": "rounds",
     "seconds": "seconds of each measurement",
     "warm_up": "of warm-up before each",
@@ -35,7 +34,7 @@ def markdown(report: Report) -> str:
         f"{e['copy_gb_per_s']} GB/s), {e['system']}, Python {e['python']}; "
         + "; ".join(f"{name}: {t['version']}" for name, t in report.targets.items())
         + ".",
-        _measured(report),
+        f"{conditions(report)} {_measured(report)}",
     ]
     verdicts = judge(report)
     if verdicts:
@@ -54,13 +53,9 @@ def markdown(report: Report) -> str:
 
 
 def _measured(report: Report) -> str:
-    """What the figures depend on besides the machine, in one sentence."""
-    setup = report.setup
-    found = [f"{name} {setup[key]}" for key, name in _SETUP.items() if key in setup]
-    found += [
-        f"{name}: {t['durability']}" for name, t in report.targets.items() if t.get("durability")
-    ]
-    return "; ".join(found) + "."
+    """How long the run measured, in one sentence."""
+    found = [f"{name} {report.setup[key]}" for key, name in _SETUP.items() if key in report.setup]
+    return f"{'; '.join(found).capitalize()}."
 
 
 def _table(headings: Sequence[str], lines: Sequence[Sequence[str]]) -> str:

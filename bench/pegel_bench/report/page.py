@@ -13,8 +13,9 @@ from pathlib import Path
 from pegel_bench.report import costs, goals
 from pegel_bench.report.cards import cards, has_more_cases
 from pegel_bench.report.charts import charts
+from pegel_bench.report.conditions import conditions
 from pegel_bench.report.figures import COLUMNS, LIMITED_P99
-from pegel_bench.report.modes import conditions, limited_latency
+from pegel_bench.report.modes import limited_latency
 from pegel_bench.report.table import ratio_rows, summary_rows
 from pegel_bench.result import HIGHEST_RATE, RATE_STEPS, Report
 from pegel_bench.verdict import judge
@@ -94,6 +95,8 @@ def _verdict(report: Report, failures: Sequence[str]) -> Iterator[str]:
     if verdicts := judge(report):
         css = "good" if all(verdict.holds for verdict in verdicts) else "bad"
         parts.append(f'<span class="{css}">{escape(goals.tally(verdicts))}.</span>')
+    if (rounds := max((row.round for row in rows), default=1)) > 1:
+        parts.append(f"A bar is the median of {rounds} rounds, and its whisker is their range.")
     if any(row.lower_bounds for row in rows):
         parts.append("≥ marks a lower bound.")
     if report.notes:

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from rich.console import Console
 from rich.text import Text
 
+from pegel_bench.report.conditions import conditions
 from pegel_bench.report.figures import COLUMNS, HEADLINE, Figure, figure_of
 from pegel_bench.result import RATE_STEPS, Report, Row, figure_summary, grouped, ratio, summarize
 from pegel_tools.cli.tables import show_table
@@ -46,7 +47,7 @@ def _cell(group: Sequence[Row], figure: Figure) -> str:
         return ""
     text = figure.at_least(group) + figure.number(summary.median)
     if summary.rounds > 2 and not figure.is_whole:
-        text += f" ({figure.number(summary.low)}-{figure.number(summary.high)})"
+        text += f" ({figure.spread(group)})"
     return text
 
 
@@ -62,14 +63,17 @@ def checked(group: Sequence[Row]) -> str:
 
 
 def ratio_rows(
-    report: Report, name_of: Callable[[Figure], str] = lambda figure: figure.heading
+    report: Report,
+    name_of: Callable[[Figure], str] = lambda figure: figure.heading,
+    more_figures: Callable[[str], Sequence[Figure]] = lambda workload: (),
 ) -> list[list[str]]:
     """[workload, case, figure, ratio, spread, verdict] of the first target against each other."""
     lines = []
     for (workload, label), by_target in grouped(report.rows).items():
         names = list(by_target)
         for other in names[1:]:
-            for figure in (figure_of(workload, name) for name in HEADLINE[workload]):
+            headline = [figure_of(workload, name) for name in HEADLINE[workload]]
+            for figure in (*headline[:1], *more_figures(workload), *headline[1:]):
                 found = ratio(by_target[names[0]], by_target[other], figure.name)
                 if found is None:
                     continue
@@ -111,6 +115,7 @@ def show(console: Console, report: Report) -> None:
             keys=3,
             verdict=True,
         )
+    console.print(Text(conditions(report)))
     show_findings(console, report)
 
 

@@ -31,18 +31,17 @@ def consume(
                 return
             topics[target.name] = stack.enter_context(bench.topic(target, spec.partitions))
             fill(bench, target, spec, topics[target.name], megabytes)
-        for driver in drivers:
+        for number, target, driver in bench.turns(drivers):
             case: dict[str, object] = {"client": driver, "partitions": spec.partitions}
-            for number, target in bench.turns():
-                one = replace(
-                    ConsumeLoad.like(spec),
-                    bootstrap=target.bootstrap,
-                    driver=driver,
-                    topic=topics[target.name],
-                    fetch_bytes=fetch_bytes,
-                    client_settings=spec.client_settings,
-                )
-                bench.add(bench.measure(target, one, dict(case), "consume", number))
+            one = replace(
+                ConsumeLoad.like(spec),
+                bootstrap=target.bootstrap,
+                driver=driver,
+                topic=topics[target.name],
+                fetch_bytes=fetch_bytes,
+                client_settings=spec.client_settings,
+            )
+            bench.add(bench.measure(target, one, case, "consume", number))
 
 
 def fill(bench: Bench, target: Target, spec: WriteLoad, topic: str, megabytes: float) -> None:

@@ -14,13 +14,14 @@ from dataclasses import replace
 from typing import Any
 
 from pegel.testing import LocalCluster
-from pegel_bench.bench import Bench, to_row
+from pegel_bench.bench import Bench
 from pegel_bench.fleet import run_workers, settle
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.spec import EndToEndLoad, GroupsLoad, Load, ProduceLoad
 from pegel_bench.processes import resident_mb, total_cpu_seconds
 from pegel_bench.quiet import NOTE, Quiet
 from pegel_bench.result import Row
+from pegel_bench.rows import to_row
 from pegel_bench.targets import Target, check_own
 from pegel_bench.waiting import until
 from pegel_bench.workloads.consume import write_to_each
@@ -46,7 +47,7 @@ def clients(bench: Bench, spec: ProduceLoad, counts: Sequence[int]) -> None:
     """
     quiet = _quiet(bench, counts, spec.rate)
     for count in counts:
-        for number, target in bench.turns():
+        for number, target, _ in bench.turns([count]):
             with bench.topic(target, count) as topic:
                 one = replace(
                     EndToEndLoad.like(spec),
@@ -82,7 +83,7 @@ def groups(bench: Bench, spec: ProduceLoad, counts: Sequence[int]) -> None:
     """
     quiet = _quiet(bench, counts, spec.rate)
     for count in counts:
-        for number, target in bench.turns():
+        for number, target, _ in bench.turns([count]):
             with bench.topic(target, 1) as topic:
                 one = replace(
                     GroupsLoad.like(spec),
@@ -153,7 +154,7 @@ def partitions(bench: Bench, spec: ProduceLoad, counts: Sequence[int]) -> None:
     check_own(bench.targets, "crowd --partitions kills brokers")
     quiet = _quiet(bench, counts, spec.rate)
     for count in counts:
-        for number, target in bench.turns():
+        for number, target, _ in bench.turns([count], warm_up=False):
             case = {"partitions": f"{count:,}"}
             row = Row(target=target.name, workload="crowd-partitions", case=case, round=number)
             one = replace(spec, bootstrap=target.bootstrap, partitions=count)

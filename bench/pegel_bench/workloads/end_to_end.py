@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import product
 
 from pegel_bench.bench import Bench
 from pegel_bench.load.spec import EndToEndLoad, ProduceLoad
@@ -18,19 +19,10 @@ def end_to_end(
         first = replace(ProduceLoad.like(spec), connections=spec.producers, payload_file="")
         bench.warm(target, replace(first, bootstrap=target.bootstrap))
     rate = f"{spec.rate * spec.batch_records:,.10g}/s" if spec.rate else "unlimited"
-    for driver in drivers:
-        for mode in acks:
-            case: dict[str, object] = {"acks": mode, "rate": rate}
-            if len(drivers) > 1:
-                case["client"] = driver
-            for number, target in bench.turns():
-                with bench.topic(target, spec.partitions) as topic:
-                    one = replace(
-                        spec,
-                        bootstrap=target.bootstrap,
-                        topic=topic,
-                        acks=ACKS[mode],
-                        driver=driver,
-                        is_compacted="compact" in bench.topic_config.get("cleanup.policy", ""),
-                    )
-                    bench.add(bench.measure(target, one, dict(case), "end-to-end", number))
+    is_compacted = "compact" in bench.topic_config.get("cleanup.policy", "")
+    for number, target, (driver, mode) in bench.turns([*product(drivers, acks)]):
+        case: dict[str, object] = {"acks": mode, "rate": rate}
+        if len(drivers) > 1:
+            case["client"] = driver
+        load = replace(spec, acks=ACKS[mode], driver=driver, is_compacted=is_compacted)
+        bench.run(target, load, case, "end-to-end", number)

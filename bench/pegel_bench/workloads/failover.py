@@ -9,12 +9,13 @@ from dataclasses import replace
 from typing import Any
 
 from pegel.testing import ClusterError, LocalCluster
-from pegel_bench.bench import Bench, to_row
+from pegel_bench.bench import Bench
 from pegel_bench.demo.timeline import failover as logged_moments
 from pegel_bench.fleet import run_together
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.spec import ProbeLoad
 from pegel_bench.result import Row
+from pegel_bench.rows import to_row
 from pegel_bench.targets import Target, check_own
 from pegel_bench.workloads.throughput import ACKS
 
@@ -41,17 +42,17 @@ def failover(
         PegelError.
     """
     check_own(bench.targets, "failover kills brokers")
-    for how, whom, mode in itertools.product(hows, whoms, acks):
+    cases = [*itertools.product(hows, whoms, acks)]
+    for number, target, (how, whom, mode) in bench.turns(cases, warm_up=False):
         observers = [driver for driver in drivers if mode != "0" or driver != "raw"]
-        for number, target in bench.turns():
-            with bench.topic(target, 1, led_by_controller=whom == "controller") as topic:
-                of_topic = replace(spec, topic=topic, acks=ACKS[mode])
-                for row in _once(
-                    bench, target, of_topic, how=how, whom=whom, drivers=observers, number=number
-                ):
-                    if list(acks) != ["all"]:  # the default keeps the label of saved results
-                        row.case["acks"] = mode
-                    bench.add(row)
+        with bench.topic(target, 1, led_by_controller=whom == "controller") as topic:
+            of_topic = replace(spec, topic=topic, acks=ACKS[mode])
+            for row in _once(
+                bench, target, of_topic, how=how, whom=whom, drivers=observers, number=number
+            ):
+                if list(acks) != ["all"]:  # the default keeps the label of saved results
+                    row.case["acks"] = mode
+                bench.add(row)
 
 
 def _once(

@@ -42,7 +42,7 @@ def footprint(
     quiet = {target.name: Quiet(target, bench.interrupt) for target in bench.targets}
     for kind, count in cases:
         case: dict[str, object] = {"with": f"{count:,} {kind}" if count else kind}
-        for number, target in bench.turns():
+        for number, target, _ in bench.turns([kind], warm_up=False):
             one = quiet[target.name]
             bench.add(
                 _idle(
@@ -56,8 +56,8 @@ def footprint(
                     quiet=one,
                 )
             )
-    for number, target in bench.turns():
-        bench.add(_after_load(bench, target, spec, number))
+    for number, target, load in bench.turns([spec], warm_up=False):
+        bench.add(_after_load(bench, target, load, number))
 
 
 def _idle(

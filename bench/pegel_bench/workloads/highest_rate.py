@@ -53,11 +53,10 @@ def highest_rate(
     for target in bench.targets:
         bench.warm(target, replace(first, bootstrap=target.bootstrap, payload_file=""))
     is_compacted = "compact" in bench.topic_config.get("cleanup.policy", "")
-    for mode in acks:
+    for number, target, mode in bench.turns(acks):
         load = replace(spec, acks=ACKS[mode], is_compacted=is_compacted)
         figure = "consumed_p99_ms" if to_consumer or mode == "0" else "p99_ms"
-        for number, target in bench.turns():
-            _Search(bench, target, load, mode, number, figure=figure, limit_ms=limit_ms).run()
+        _Search(bench, target, load, mode, number, figure=figure, limit_ms=limit_ms).run()
 
 
 class _Search:

@@ -30,9 +30,9 @@ def impaired(bench: Bench, spec: ProduceLoad, faults: Sequence[str]) -> None:
     spec = replace(spec, driver="raw", acks=-1)
     for target in bench.targets:
         bench.warm(target, replace(spec, bootstrap=target.bootstrap))
-    for fault in faults:
+    for fault in faults:  # one after another, because a cluster needs time to recover from each
         warm_up = {NO_MAJORITY: 0.0, SLOW_BROKER: SLOW_WARM_UP}.get(fault, spec.warm_up)
-        for number, target in bench.turns():
+        for number, target, _ in bench.turns([fault]):
             _wait_until_none_is_slow(bench, target)
             with bench.topic(target, spec.partitions) as topic, _injected(fault, target, number):
                 one = replace(spec, bootstrap=target.bootstrap, topic=topic, warm_up=warm_up)

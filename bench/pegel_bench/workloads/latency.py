@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import product
 from typing import TypeVar
 
 from pegel_bench.bench import Bench
@@ -35,24 +36,18 @@ def latency(
         for mode in modes
         for rate in ((spec.rate, *more_rates) if mode == "open" else (0.0,))
     ]
-    for driver in drivers:
-        for mode, rate in loads:
-            load = EndToEndLoad.like(spec) if mode == "open" and "0" in acks else spec
-            load = paced(load, mode, rate)
-            for ack in (ack for ack in acks if ack != "0" or mode == "open"):
-                case: dict[str, object] = {"mode": _text(mode, rate, spec), "acks": ack}
-                if len(drivers) > 1:
-                    case["client"] = driver
-                for number, target in bench.turns():
-                    with bench.topic(target, load.partitions) as topic:
-                        one = replace(
-                            load,
-                            bootstrap=target.bootstrap,
-                            topic=topic,
-                            acks=ACKS[ack],
-                            driver=driver,
-                        )
-                        bench.add(bench.measure(target, one, dict(case), "latency", number))
+    cases = [
+        (driver, mode, rate, ack)
+        for driver, (mode, rate), ack in product(drivers, loads, acks)
+        if ack != "0" or mode == "open"
+    ]
+    for number, target, (driver, mode, rate, ack) in bench.turns(cases):
+        case: dict[str, object] = {"mode": _text(mode, rate, spec), "acks": ack}
+        if len(drivers) > 1:
+            case["client"] = driver
+        load = EndToEndLoad.like(spec) if mode == "open" and "0" in acks else spec
+        load = replace(paced(load, mode, rate), acks=ACKS[ack], driver=driver)
+        bench.run(target, load, case, "latency", number)
 
 
 def paced(load: _Load, mode: str, rate: float) -> _Load:

@@ -29,11 +29,10 @@ def pressure(bench: Bench, spec: ProduceLoad, programs: Sequence[int], folder: s
     """
     for target in bench.targets:
         bench.warm(target, replace(spec, driver="raw", acks=-1, bootstrap=target.bootstrap))
-    for count in programs:
-        for number, target in bench.turns():
-            with bench.topic(target, spec.partitions) as topic:
-                one = replace(spec, bootstrap=target.bootstrap, topic=topic, acks=-1, driver="raw")
-                bench.add(_measure(bench, target, one, count, folder, number))
+    for number, target, count in bench.turns(programs):
+        with bench.topic(target, spec.partitions) as topic:
+            one = replace(spec, bootstrap=target.bootstrap, topic=topic, acks=-1, driver="raw")
+            bench.add(_measure(bench, target, one, count, folder, number))
 
 
 def _measure(

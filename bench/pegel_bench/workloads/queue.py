@@ -36,25 +36,24 @@ def queue(bench: Bench, spec: ProduceLoad, workers: Sequence[int], jobs: int) ->
                 return
             topic = topics[target.name] = stack.enter_context(bench.topic(target, 1))
             fill(bench, target, one, topic, jobs * spec.record_bytes / 1e6)
-            if bench.setup["first_warm_up"]:
+            if bench.first_warm_up:
                 with _group(target, f"{topic}-warm-up") as group:
                     first = replace(
                         QueueLoad.like(one), topic=topic, group=group, members=max(workers)
                     )
                     bench.load(target, first, "warm-up of the share group", measured=False)
-        for count in workers:
-            for number, target in bench.turns():
-                topic = topics[target.name]
-                with _group(target, f"{topic}-{count}-{number}") as group:
-                    load = replace(
-                        QueueLoad.like(spec),
-                        bootstrap=target.bootstrap,
-                        topic=topic,
-                        group=group,
-                        members=count,
-                    )
-                    case: dict[str, object] = {"workers": f"{count:,}"}
-                    bench.add(bench.measure(target, load, case, "queue", number))
+        for turn, (number, target, count) in enumerate(bench.turns(workers)):
+            topic = topics[target.name]
+            with _group(target, f"{topic}-{turn}") as group:
+                load = replace(
+                    QueueLoad.like(spec),
+                    bootstrap=target.bootstrap,
+                    topic=topic,
+                    group=group,
+                    members=count,
+                )
+                case: dict[str, object] = {"workers": f"{count:,}"}
+                bench.add(bench.measure(target, load, case, "queue", number))
 
 
 @contextlib.contextmanager

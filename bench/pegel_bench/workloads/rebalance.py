@@ -18,15 +18,14 @@ def rebalance(bench: Bench, spec: RebalanceLoad, protocols: Sequence[str]) -> No
     first = replace(ProduceLoad.like(spec), connections=spec.members)
     for target in bench.targets:
         bench.warm(target, replace(first, bootstrap=target.bootstrap))
-    for protocol in protocols:
+    for number, target, protocol in bench.turns(protocols):
         case: dict[str, object] = {"protocol": protocol}
-        for number, target in bench.turns():
-            with bench.topic(target, spec.partitions) as topic:
-                one = replace(
-                    spec,
-                    bootstrap=target.bootstrap,
-                    topic=topic,
-                    protocol="consumer" if protocol == "consumer" else "classic",
-                )
-                write_to_each(bench, target, one, _FIRST_RECORDS_TIMEOUT)
-                bench.add(bench.measure(target, one, dict(case), "rebalance", number))
+        with bench.topic(target, spec.partitions) as topic:
+            one = replace(
+                spec,
+                bootstrap=target.bootstrap,
+                topic=topic,
+                protocol="consumer" if protocol == "consumer" else "classic",
+            )
+            write_to_each(bench, target, one, _FIRST_RECORDS_TIMEOUT)
+            bench.add(bench.measure(target, one, case, "rebalance", number))

@@ -26,31 +26,30 @@ def sweep(bench: Bench, spec: ProduceLoad, over: str, values: Sequence[int]) -> 
         bench.warm(target, replace(spec, bootstrap=target.bootstrap))
     replication, min_insync = bench.replication, bench.min_insync
     try:
-        for number, target in bench.turns():
-            for value in values:
-                one = replace(spec, bootstrap=target.bootstrap)
-                if over in {"partitions", "led-partitions"}:
-                    one.partitions = value
-                elif over == "idle-partitions":
-                    one.partitions = 1
-                elif over == "connections":
-                    one.partitions, one.connections = 1, value
-                elif over == "record-bytes":
-                    one.record_bytes = value
-                else:
-                    bench.replication, bench.min_insync = value, min(min_insync, value)
-                with ExitStack() as stack:
-                    if over == "idle-partitions":
-                        stack.enter_context(bench.topic(target, value))
-                    of_one_leader = over == "led-partitions"
-                    one.topic = stack.enter_context(
-                        bench.topic(target, one.partitions, led_by_controller=of_one_leader)
-                    )
-                    was_quiet = _use_once(bench, target, one, {over: value}, quiet[target.name])
-                    row = bench.measure(target, one, {over: value}, "sweep", number)
-                    if not was_quiet:
-                        row.notes.append(NOTE)
-                    bench.add(row)
+        for number, target, value in bench.turns(values):
+            one = replace(spec, bootstrap=target.bootstrap)
+            if over in {"partitions", "led-partitions"}:
+                one.partitions = value
+            elif over == "idle-partitions":
+                one.partitions = 1
+            elif over == "connections":
+                one.partitions, one.connections = 1, value
+            elif over == "record-bytes":
+                one.record_bytes = value
+            else:
+                bench.replication, bench.min_insync = value, min(min_insync, value)
+            with ExitStack() as stack:
+                if over == "idle-partitions":
+                    stack.enter_context(bench.topic(target, value))
+                of_one_leader = over == "led-partitions"
+                one.topic = stack.enter_context(
+                    bench.topic(target, one.partitions, led_by_controller=of_one_leader)
+                )
+                was_quiet = _use_once(bench, target, one, {over: value}, quiet[target.name])
+                row = bench.measure(target, one, {over: value}, "sweep", number)
+                if not was_quiet:
+                    row.notes.append(NOTE)
+                bench.add(row)
     finally:
         bench.replication, bench.min_insync = replication, min_insync
 

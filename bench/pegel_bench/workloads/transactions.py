@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import replace
+from itertools import product
 
 from pegel_bench.bench import Bench
 from pegel_bench.load.spec import ConsumeLoad, TransactionLoad
@@ -20,19 +21,10 @@ def transactions(
     """A row for each number of records per transaction, and of producers. Raises PegelError."""
     for target in bench.targets:
         bench.warm(target, replace(spec, bootstrap=target.bootstrap, batch_records=records[0]))
-    for count in producers:
-        for size in records:
-            case: dict[str, object] = {"producers": count, "records each": size}
-            for number, target in bench.turns():
-                with bench.topic(target, spec.partitions) as topic:
-                    one = replace(
-                        spec,
-                        bootstrap=target.bootstrap,
-                        topic=topic,
-                        batch_records=size,
-                        producers=count,
-                    )
-                    bench.add(bench.measure(target, one, dict(case), "transactions", number))
+    for number, target, (count, size) in bench.turns([*product(producers, records)]):
+        case = {"producers": count, "records each": size}
+        load = replace(spec, batch_records=size, producers=count)
+        bench.run(target, load, case, "transactions", number)
 
 
 def read_transactions(bench: Bench, spec: TransactionLoad, megabytes: float) -> None:
@@ -57,13 +49,12 @@ def read_transactions(bench: Bench, spec: TransactionLoad, megabytes: float) -> 
             )
             doing = f"filling the topic with {megabytes:g} MB in transactions"
             check_filled(target, bench.load(target, one, doing, measured=False))
-        for committed in (False, True):
+        for number, target, committed in bench.turns((False, True)):
             case: dict[str, object] = {"isolation": f"read_{'un' * (not committed)}committed"}
-            for number, target in bench.turns():
-                reading = replace(
-                    ConsumeLoad.like(spec),
-                    bootstrap=target.bootstrap,
-                    topic=topics[target.name],
-                    committed=committed,
-                )
-                bench.add(bench.measure(target, reading, dict(case), "consume", number))
+            reading = replace(
+                ConsumeLoad.like(spec),
+                bootstrap=target.bootstrap,
+                topic=topics[target.name],
+                committed=committed,
+            )
+            bench.add(bench.measure(target, reading, case, "consume", number))

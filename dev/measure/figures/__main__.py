@@ -24,6 +24,7 @@ from pegel.protocol.build import IS_FULL_BUILD
 from pegel.testing import ClusterError
 from pegel_bench.bench import Watcher
 from pegel_bench.fleet import Interrupt
+from pegel_bench.flush_time import flush_ms
 from pegel_bench.interpreter import is_optimized
 from pegel_bench.kafka import missing_tools
 from pegel_bench.report import picture
@@ -44,8 +45,8 @@ def figures(trial: bool, parts: tuple[str, ...]) -> None:
     """Measure Pegel and Apache Kafka in turns: the named parts, or all in about an hour.
 
     After each part, this writes docs/reference/performance.json, and from it the tables of the
-    README and of the performance page. A part is not written if the machine was busy, or if a
-    record is lost; the other parts are still measured.
+    README and of the performance page. A part is not written if the machine was busy, if a record
+    is lost, or if a system still gets faster from round to round; the other parts go on.
     """
     parts = parts or tuple(PARTS)
     if missing := missing_tools():
@@ -123,19 +124,20 @@ def _wait_for_quiet() -> str:
 
 def _run(part: Part, report: Report, effort: Effort, commit: str, other_load: OtherLoad) -> Run:
     environment = report.environment
-    machine = {name: str(environment[name]) for name in ("cpu", "cores", "memory_gib", "system")}
+    machine = {name: str(environment[name]) for name in ("cpu", "cores", "memory_gib")}
+    system = environment["system"].partition("-")[0]  # without the name of the kernel's build
     wanted = [figure for name in part.tables for figure in TABLES[name]]
     return Run(
         date=environment["at"][:10],
         commit=commit,
-        machine=machine | {"file_system": _file_system()},
+        machine=machine | {"system": system, "file_system": _file_system()},
         systems={name: target["version"] for name, target in report.targets.items()},
         rounds=effort.rounds,
         seconds=effort.seconds,
         other_programs=other_load.programs,
         other_programs_peak=other_load.peak,
         stolen=other_load.stolen,
-        conditions=part.conditions,
+        conditions=part.conditions.format(flush_ms=flush_ms(Path(tempfile.gettempdir()))),
         figures=values_of(report.rows, effort.rounds, wanted),
         python_optimized=environment["python_optimized"],
     )

@@ -10,26 +10,23 @@ import json
 import os
 import subprocess
 import tempfile
-from functools import partial
+from collections.abc import Mapping
 from pathlib import Path
 
-from dev.measure.figures.catalogue import APPLICATIONS, Application
+from dev.measure.figures.catalogue import Application
 from pegel.errors import PegelError
 from pegel_bench.bench import Bench
-from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.processes import run_to_end, total_cpu_seconds
 from pegel_bench.result import Row
 from pegel_bench.targets import Target
-from pegel_bench.warming import STEP_SECONDS, warm_until_steady
 
 _SOURCE = Path(__file__).with_name("services")
-_WARMING_LOAD = APPLICATIONS["services"]
 # Rounds are this much longer than others, so that they include commits, which come every 5 s.
 _LONGER = 2
 
 
-def applications(bench: Bench, spec: ProduceLoad) -> None:
+def applications(loads: Mapping[str, Application], bench: Bench, spec: ProduceLoad) -> None:
     """A row for each load. Raises PegelError."""
     with tempfile.TemporaryDirectory() as folder:
         program = f"{folder}/services"
@@ -37,29 +34,12 @@ def applications(bench: Bench, spec: ProduceLoad) -> None:
         if built.returncode:
             raise PegelError(f"the load generator cannot be built: {built.stderr.strip()}")
         for target in bench.targets:
-            if bench.setup["first_warm_up"]:
-                _warm(bench, target, program)
-        for name, load in APPLICATIONS.items():
-            for number, target in bench.turns():
-                bench.watcher.update(f"{target.name}, {name}", "measure", [])
-                row = Row(
-                    target=target.name, workload="application", case={"load": name}, round=number
-                )
-                row.figures = _measure(bench, target, program, load, _LONGER * spec.seconds)
-                bench.add(row)
-
-
-def _warm(bench: Bench, target: Target, program: str) -> None:
-    """These loads have fixed rates, so what rises is the rate for each core of the brokers."""
-    bench.warm(target, ProduceLoad(bootstrap=target.bootstrap, topic="", partitions=3))
-    bench.watcher.say(f"{target.name}: warm-up with producers and groups")
-    measure = partial(_measure, bench, target, program, _WARMING_LOAD, STEP_SECONDS)
-    if isinstance(target.cluster, KafkaCluster):
-        for load in APPLICATIONS.values():  # each runs other code, which the JVMs have to compile
-            _measure(bench, target, program, load, _LONGER * STEP_SECONDS)
-        target.is_steady &= warm_until_steady(lambda: _WARMING_LOAD.rate / measure()["cores"])
-    else:
-        measure()
+            bench.warm(target, ProduceLoad(bootstrap=target.bootstrap, partitions=3))
+        for number, target, (name, load) in bench.turns([*loads.items()]):
+            bench.watcher.update(f"{target.name}, {name}", "measure", [])
+            row = Row(target=target.name, workload="application", case={"load": name}, round=number)
+            row.figures = _measure(bench, target, program, load, _LONGER * spec.seconds)
+            bench.add(row)
 
 
 def _measure(
@@ -108,4 +88,8 @@ def figures_in(output: str, system: str) -> dict[str, float]:
             f"{system}: {found['failed']} writes failed, and {found['missing']} deliveries to "
             "groups are missing"
         )
-    return {"consumed_p50_ms": found["delivery p50"], "consumed_p99_ms": found["delivery p99"]}
+    return {
+        "p50_ms": found["ack p50"],
+        "consumed_p50_ms": found["delivery p50"],
+        "consumed_p99_ms": found["delivery p99"],
+    }

@@ -8,7 +8,7 @@ from functools import partial
 
 ACKS = ("0", "1", "all")
 BATCH_BYTES = {"16 KB": 16_384, "1 MB": 1_000_000}
-ROUND_TRIP_MS = 20  # of the distant move
+ROUND_TRIP_MS = 20  # of the distant move, and between distant brokers
 # Who is compared: the names in the bench, and in the tables. Ours comes first.
 BROKERS = {"pegel": "Pegel", "kafka": "Apache Kafka"}
 CLIENTS = {"pegel": "Pegel's client", "librdkafka": "confluent-kafka", "aiokafka": "aiokafka"}
@@ -78,6 +78,23 @@ APPLICATIONS = {
         has_fetch_sessions=False,
     ),
 }
+DISTANT = Application(
+    trait=f"with a round trip of {ROUND_TRIP_MS} ms between the brokers",
+    rate=600,
+    partitions=6,
+    producers=12,
+    groups=1,
+    members=1,
+    linger_ms=0,
+)
+SYNCED = Application(
+    trait="with synced writes on 96 partitions",
+    rate=3000,
+    partitions=96,
+    producers=4,
+    groups=1,
+    members=1,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +104,7 @@ class Figure:
     Attributes:
         key: its name in the result file.
         workload, case: select the rows of the bench, one for each round and system.
-        names: the first of these that a row has is the value.
+        name: the figure of such a row.
         scale: converts that value to ``unit``.
         better, worse: the words for a system whose figure is better or worse.
         is_headline: it is a row of the README's table.
@@ -98,7 +115,7 @@ class Figure:
     title: str
     workload: str
     case: Mapping[str, str]
-    names: tuple[str, ...]
+    name: str
     unit: str
     scale: float = 1.0
     more_is_better: bool = False
@@ -111,6 +128,12 @@ class Figure:
     def systems(self) -> Mapping[str, str]:
         return CLIENTS if self.workload == "clients" else BROKERS
 
+    @property
+    def shows_warmth(self) -> bool:
+        """Whether a trend means a cold system. The longest waits vary too much to show one."""
+        is_tail = self.name.endswith(("p99_ms", "max_ms", "gap_ms"))
+        return not is_tail and self.workload not in {"footprint", "clients"}
+
 
 def write_key(size: str, acks: str) -> str:
     return f"write-{size.replace(' ', '').lower()}-acks-{acks}"
@@ -122,7 +145,7 @@ def _write(size: str, acks: str) -> Figure:
         f"writing batches of {size}, acks={acks}",
         "throughput",
         {"batches": size, "acks": acks},
-        ("replicated_mb_per_s", "mb_per_s"),
+        "mb_per_s",
         "MB/s",
         more_is_better=True,
         is_headline=size == "16 KB",
@@ -136,7 +159,7 @@ def _single(acks: str, percentile: str, words: str) -> Figure:
         f"one record at a time, acks={acks}: {words}",
         "latency",
         {"acks": acks},
-        (f"{percentile}_ms",),
+        f"{percentile}_ms",
         "ms",
         is_headline=acks == "all" and percentile == "p50",
         phrase=f"the {words} of single writes with acks={acks}",
@@ -145,7 +168,7 @@ def _single(acks: str, percentile: str, words: str) -> Figure:
 
 def _impaired(fault: str, statistic: str, title: str) -> Figure:
     return Figure(
-        f"{fault}-{statistic}", title, "impaired", {"fault": fault}, (f"{statistic}_ms",), "ms"
+        f"{fault}-{statistic}", title, "impaired", {"fault": fault}, f"{statistic}_ms", "ms"
     )
 
 
@@ -156,25 +179,38 @@ def _application(name: str) -> tuple[Figure, ...]:
         figure(
             f"{name}-p50",
             f"{title}: median delivery",
-            names=("consumed_p50_ms",),
+            name="consumed_p50_ms",
             is_headline=name == "services",
             phrase=f"the median delivery {trait}",
         ),
         figure(
             f"{name}-p99",
             f"{title}: 99th percentile",
-            names=("consumed_p99_ms",),
+            name="consumed_p99_ms",
             phrase=f"the 99th percentile of delivery {trait}",
         ),
         figure(
             f"{name}-cpu",
             f"{title}: the brokers' processor time",
-            names=("cores",),
+            name="cores",
             unit="cores",
             phrase=f"the brokers' processor time {trait}",
             better="less",
             worse="more",
         ),
+    )
+
+
+def _deployment(name: str, load: Application) -> Figure:
+    return Figure(
+        f"{name}-p50",
+        f"acks=all {load.trait}: median",
+        "application",
+        {"load": name},
+        "p50_ms",
+        "ms",
+        is_headline=True,
+        phrase=f"acks=all {load.trait}",
     )
 
 
@@ -185,7 +221,7 @@ def _history(load: str, name: str, unit: str, title: str, phrase: str) -> Figure
         title,
         "history",
         {"load": load},
-        (name,),
+        name,
         unit,
         better=better,
         worse=worse,
@@ -226,7 +262,7 @@ def _client(doing: str) -> Figure:
         DOINGS[doing],
         "clients",
         {"doing": doing},
-        ("records_per_s",),
+        "records_per_s",
         "thousand records/s",
         scale=0.001,
         more_is_better=True,
@@ -243,7 +279,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             "reading from the page cache",
             "consume",
             {},
-            ("mb_per_s",),
+            "mb_per_s",
             "MB/s",
             more_is_better=True,
         ),
@@ -254,6 +290,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
         for acks in ("1", "all")
         for percentile, words in (("p50", "median"), ("p99", "99th percentile"))
     ),
+    "deployments": (_deployment("distant", DISTANT), _deployment("synced", SYNCED)),
     "history": (
         _replay("replay", "single records"),
         _replay("idempotent-replay", _IDEMPOTENT),
@@ -273,7 +310,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             "`kafka-producer-perf-test`",
             "producer-perf-test",
             {},
-            ("records_per_s",),
+            "records_per_s",
             "thousand records/s",
             scale=0.001,
             more_is_better=True,
@@ -283,7 +320,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             "`kafka-producer-perf-test`: the brokers' processor time for a record",
             "producer-perf-test",
             {},
-            ("cpu_us_per_record",),
+            "cpu_us_per_record",
             "µs",
             better="less",
             worse="more",
@@ -293,7 +330,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             "`kafka-consumer-perf-test`",
             "consumer-perf-test",
             {},
-            ("records_per_s",),
+            "records_per_s",
             "thousand records/s",
             scale=0.001,
             more_is_better=True,
@@ -305,7 +342,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             "leader's process killed: longest time without an acknowledgement",
             "failover",
             {},
-            ("gap_ms",),
+            "gap_ms",
             "s",
             scale=0.001,
             is_headline=True,
@@ -321,7 +358,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             "time to start three brokers",
             "footprint",
             {"with": "just started"},
-            ("ready_s",),
+            "ready_s",
             "s",
             is_headline=True,
         ),
@@ -330,7 +367,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             "memory per broker after load",
             "footprint",
             {"with": "load, acks=all"},
-            ("after_mb",),
+            "after_mb",
             "MB",
             better="less",
             worse="more",
@@ -344,6 +381,7 @@ SECTIONS = {
     "batches": "batches",
     "applications": "applications",
     "single": "single-records",
+    "deployments": "distant-brokers-and-synced-writes",
     "history": "a-history-of-single-records",
     "kafka-tools": "with-kafkas-own-load-tools",
     "failures": "failures",

@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from itertools import product
-from pathlib import Path
 
 from dev.measure.figures.catalogue import BATCH_BYTES, ROUND_TRIP_MS
 from dev.measure.figures.distance import distant
@@ -27,9 +26,9 @@ from dev.measure.figures.stored_topics import (
 from pegel.errors import PegelError
 from pegel_bench.bench import Bench
 from pegel_bench.fleet import run_workers
-from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.spec import ConsumeLoad, ProduceLoad, records_in
+from pegel_bench.processes import ThreadMeter
 from pegel_bench.result import Row
 from pegel_bench.targets import Target, administer
 from pegel_bench.waiting import until
@@ -41,7 +40,6 @@ _LIVE_PAUSE = 0.01
 # Pegel leaves room for a client until this many seconds after its last request.
 _CLIENT_GONE_AFTER = 1.0
 _WARMING_WRITES = 3_000
-_WARMING_ROUNDS = 2
 # Older than segment.ms, so that the next record closes the segment, which can then be compacted.
 _COMPACTED_AGE_MS = 8 * 86_400_000
 
@@ -75,15 +73,14 @@ def history(bench: Bench, spec: ProduceLoad) -> None:
                 site.single.target, spec, from_idempotent_producers
             ),
         }
-        for name, load in loads.items():
-            _rounds(bench, sites, name, load)
+        _rounds(bench, sites, loads)
         for target in bench.targets:
             bench.watcher.say(f"{target.name}: restarting the leader behind a proxy")
             proxies.enter_context(distant(target, LEADER, ROUND_TRIP_MS / 1000))
             sites[target.name].single.wait_until_served()
             # The follower has taken the old topic over.
             sites[target.name] = replace(sites[target.name], live=_live_topic(target, "far"))
-        _rounds(bench, sites, "far-move", loads["move"])
+        _rounds(bench, sites, {"far-move": loads["move"]})
 
 
 def _prepare(bench: Bench, target: Target, spec: ProduceLoad) -> _Site:
@@ -100,7 +97,7 @@ def _prepare(bench: Bench, target: Target, spec: ProduceLoad) -> _Site:
     records = records_in(BATCH_BYTES["16 KB"], spec.record_bytes)
     large.fill(keyed_batches(int(_LARGE_BATCHES * spec.seconds), records, spec.record_bytes))
     live = _live_topic(target, "live")
-    if bench.setup["first_warm_up"]:
+    if bench.first_warm_up:
         live.fill(keyed_batches(_WARMING_WRITES, 1, spec.record_bytes))
     return _Site(single, idempotent, large, live)
 
@@ -112,14 +109,9 @@ def _live_topic(target: Target, name: str) -> StoredTopic:
 
 
 def _rounds(
-    bench: Bench, sites: Mapping[str, _Site], name: str, load: Callable[[_Site], Figures]
+    bench: Bench, sites: Mapping[str, _Site], loads: Mapping[str, Callable[[_Site], Figures]]
 ) -> None:
-    for target in bench.targets:
-        if bench.setup["first_warm_up"] and isinstance(target.cluster, KafkaCluster):
-            bench.watcher.update(f"{target.name}, {name}", "warm-up", [])
-            for _ in range(_WARMING_ROUNDS):
-                load(sites[target.name])
-    for number, target in bench.turns():
+    for number, target, (name, load) in bench.turns([*loads.items()]):
         bench.watcher.update(f"{target.name}, {name}", "measure", [])
         os.sync()  # the previous load must not be written back during this one
         row = Row(target=target.name, workload="history", case={"load": name}, round=number)
@@ -236,17 +228,9 @@ def _p99_ms(waits: Latencies) -> float:
 
 
 def _leader_cpu_meter(target: Target) -> Callable[[], float]:
-    """Return a function that gives the leader's processor time since now, in seconds."""
-    pid = target.pids()[LEADER]
-    before = _thread_seconds(pid)
-    return lambda: sum(now - before.get(task, 0.0) for task, now in _thread_seconds(pid).items())
+    """Return a function that gives the leader's processor time since now, in seconds.
 
-
-def _thread_seconds(pid: int) -> dict[str, float]:
-    """The JVM's compilers are left out, because they fall idle in a broker that runs for long."""
-    seconds = {}
-    for task in Path(f"/proc/{pid}/task").iterdir():
-        with contextlib.suppress(OSError):  # the thread has ended
-            if not (task / "comm").read_text().startswith(("C1 Compiler", "C2 Compiler")):
-                seconds[task.name] = int((task / "schedstat").read_text().split()[0]) / 1e9
-    return seconds
+    The JVM's compilers are left out, because they fall idle in a broker that runs for long.
+    """
+    threads = ThreadMeter([target.pids()[LEADER]])
+    return lambda: threads.lap()[1]

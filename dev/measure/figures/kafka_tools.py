@@ -26,9 +26,9 @@ def kafka_tools(bench: Bench, records: int, record_bytes: int) -> None:
         values = json_values(random.Random(bench.seed), _PAYLOADS, record_bytes)
         payloads.write(b"\n".join(values))
         payloads.flush()
-        for number, target in bench.turns():
+        for number, target, partitions in bench.turns([PARTITIONS]):
             bench.watcher.update(f"{target.name}, Kafka's load tools", "measure", [])
-            with bench.topic(target, PARTITIONS) as topic:
+            with bench.topic(target, partitions) as topic:
                 written = _write(target, topic, records, payloads.name)
                 read = _read(target, topic, records)
             for tool, figures in (("producer-perf-test", written), ("consumer-perf-test", read)):

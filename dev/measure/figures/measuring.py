@@ -3,22 +3,35 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from importlib.metadata import version
+from typing import TypeVar
 
 from dev.measure.figures.applications import applications
-from dev.measure.figures.catalogue import ACKS, BATCH_BYTES, CLIENTS, DOINGS
+from dev.measure.figures.catalogue import (
+    ACKS,
+    APPLICATIONS,
+    BATCH_BYTES,
+    CLIENTS,
+    DISTANT,
+    DOINGS,
+    ROUND_TRIP_MS,
+    SYNCED,
+)
 from dev.measure.figures.history import history
 from dev.measure.figures.kafka_tools import kafka_tools
 from dev.measure.figures.memory import level_memory
+from dev.measure.figures.result import still_improve
 from pegel.errors import PegelError
 from pegel_bench.baseline import TOPIC_CONFIG
 from pegel_bench.bench import Bench, Watcher
 from pegel_bench.fleet import Interrupt
 from pegel_bench.kafka import DEFAULT_HEAP
 from pegel_bench.load.spec import LibraryLoad, ProbeLoad, ProduceLoad, records_in
-from pegel_bench.result import Report
+from pegel_bench.result import Report, Row
+from pegel_bench.rounds import WARM_UP, order
 from pegel_bench.targets import Plan, Target, kill_own, targets
 from pegel_bench.workloads.clients import clients
 from pegel_bench.workloads.consume import consume
@@ -27,6 +40,8 @@ from pegel_bench.workloads.footprint import footprint
 from pegel_bench.workloads.impaired import NO_MAJORITY, SLOW_BROKER, impaired
 from pegel_bench.workloads.latency import latency
 from pegel_bench.workloads.throughput import throughput
+
+C = TypeVar("C")
 
 _RECORD_BYTES = 120  # on average
 _PARTITIONS = 3
@@ -53,6 +68,7 @@ class Part:
 
     Attributes:
         stages: the plan of each set of clusters, and the work to do on them.
+        conditions: sentences for the page, in which ``{flush_ms}`` is the time of a flush.
         writes_much: its loads fill the page cache, so they depend on the state of the memory.
     """
 
@@ -77,6 +93,13 @@ def _in_batches(spec: ProduceLoad, batch_bytes: int) -> ProduceLoad:
 def _requests(bench: Bench, spec: ProduceLoad) -> None:
     latency(bench, spec, ["one"], ["1", "all"], ["raw"])
     kafka_tools(bench, int(_TOOL_RECORDS * spec.seconds), _RECORD_BYTES)
+
+
+def _synced(bench: Bench, spec: ProduceLoad) -> None:
+    for target in bench.targets:  # syncs would slow the many small requests of this warm-up
+        bench.warm(target, replace(spec, bootstrap=target.bootstrap))
+    bench.topic_config["flush.messages"] = "1"
+    applications({"synced": SYNCED}, bench, spec)
 
 
 def _clients(bench: Bench, spec: ProduceLoad) -> None:
@@ -116,16 +139,22 @@ _PAIRS = replace(
     settings=_PROMPT_CLEANER,
     kafka_settings={**_BOTH.kafka_settings, **_PROMPT_CLEANER},
 )
-_WARM = "Kafka was warmed up until its rate stopped rising."
+_APART = replace(_BOTH, delay_ms=ROUND_TRIP_MS / 2)
+_WARM = "Kafka first repeated the loads until its JVMs had stopped compiling."
 _LEVEL = f"{_WARM} Each measurement began with a synced page cache and freshly freed memory."
 PARTS = {
-    "applications": Part(("applications",), ((_BOTH, applications),), _WARM),
+    "applications": Part(("applications",), ((_BOTH, partial(applications, APPLICATIONS)),), _WARM),
     "clients": Part(
         ("clients",), ((replace(_BOTH, compare=()), _clients),), "The clients took turns."
     ),
     "batches": Part(("batches",), ((_BOTH, _batches),), _LEVEL, writes_much=True),
     "requests": Part(("single", "kafka-tools"), ((_BOTH, _requests),), _LEVEL, writes_much=True),
-    "history": Part(("history",), ((_PAIRS, history),), "Kafka ran each load twice to warm up."),
+    "deployments": Part(
+        ("deployments",),
+        ((_APART, partial(applications, {"distant": DISTANT})), (_BOTH, _synced)),
+        _WARM + " A flush of the disk took {flush_ms:.2f} ms.",
+    ),
+    "history": Part(("history",), ((_PAIRS, history),), _WARM),
     "failures": Part(
         ("failures",), ((replace(_BOTH, separate_roles=True), _impaired), (_BOTH, _failover)), _WARM
     ),
@@ -133,7 +162,31 @@ PARTS = {
 }
 
 
-class _LevelBench(Bench):
+class SteadyBench(Bench):
+    """Adds rounds to a case that still gets faster, up to twice as many; the last ones count."""
+
+    def turns(self, cases: Sequence[C], *, warm_up: bool = True) -> Iterator[tuple[int, Target, C]]:
+        """Raises PegelError: Kafka does not get warm."""
+        rows_by_case: list[list[Row]] = [[] for _ in cases]
+        for number, target, index in self._turns(rows_by_case, warm_up=warm_up):
+            if number != WARM_UP and not target.is_steady:
+                raise PegelError("Kafka's JVMs were still compiling when their warm-up ended")
+            earlier_rows = len(self.report.rows)
+            yield number, target, cases[index]
+            rows_by_case[index] += self.report.rows[earlier_rows:]
+
+    def _turns(
+        self, rows_by_case: Sequence[list[Row]], *, warm_up: bool
+    ) -> Iterator[tuple[int, Target, int]]:
+        yield from super().turns(range(len(rows_by_case)), warm_up=warm_up)
+        for number in range(self.rounds + 1, 2 * self.rounds + 1):
+            cold = [i for i, rows in enumerate(rows_by_case) if still_improve(rows, self.rounds)]
+            for target, index in order(number, self.targets, cold):
+                if not self.interrupt.asked:
+                    yield number, target, index
+
+
+class _LevelBench(SteadyBench):
     """Levels the memory whenever a measurement gets its topic."""
 
     @contextlib.contextmanager
@@ -158,17 +211,16 @@ def measure(part: Part, effort: Effort, watcher: Watcher, interrupt: Interrupt) 
     reports = []
     for plan, work in part.stages:
         with _clusters(plan, watcher, interrupt) as found:
-            bench = (_LevelBench if part.writes_much else Bench)(
+            bench = (_LevelBench if part.writes_much else SteadyBench)(
                 found,
                 watcher,
                 interrupt,
-                {"first_warm_up": effort.first_warm_up},
+                {},
+                first_warm_up=effort.first_warm_up,
                 rounds=effort.rounds,
                 topic_config=dict(TOPIC_CONFIG),
             )
             work(bench, spec)
-        if not all(target.is_steady for target in found):
-            raise PegelError("Kafka was still getting faster when its warm-up ended: try again")
         reports.append(bench.report)
     return replace(reports[-1], rows=[row for report in reports for row in report.rows])
 

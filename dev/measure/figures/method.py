@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from dev.measure.figures.catalogue import TABLES
 from dev.measure.figures.result import Result, Run
 
-# Each table names its own commit.
+# The commit has an item of its own.
 _COMMIT_IN_VERSION = re.compile(r"\+g[0-9a-f]+")
 
 
@@ -17,6 +17,7 @@ def method(result: Result) -> str:
     programs = max(run.other_programs for run in result.runs)
     stolen = max(run.stolen for run in result.runs)
     items = {
+        "Date": _facts(result, lambda run: [f"{run.date}, at commit `{run.commit}`"]),
         "Machine": f"{_facts(result, _machine)} In each part, other programs took at most "
         f"{programs:.1%} of the processor time, and other virtual machines at most {stolen:.1%}.",
         "Software": f"{_versions(result)}. {_facts(result, _interpreter)}",

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from dev.measure.figures.catalogue import CLIENTS, FIGURES, Figure
 from pegel_bench.result import Row
+from pegel_bench.rounds import is_improving
 
 ROOT = Path(__file__).resolve().parents[3]
 RESULT_FILE = ROOT / "docs" / "reference" / "performance.json"
@@ -84,20 +85,45 @@ def values_of(rows: Sequence[Row], rounds: int, figures: Sequence[Figure] = FIGU
     }
 
 
+def still_improve(rows: Sequence[Row], rounds: int) -> bool:
+    """Whether a system gets faster within the last rounds of a figure that these rows have."""
+    return any(
+        improves(figure, _values(figure, _selected(figure, system, rows)[-rounds:]))
+        for figure in FIGURES
+        for system in figure.systems
+    )
+
+
+def improves(figure: Figure, values: Sequence[float]) -> bool:
+    return figure.shows_warmth and is_improving(values, less_is_better=not figure.more_is_better)
+
+
 def _rounds(figure: Figure, system: str, rows: Sequence[Row], rounds: int) -> list[float]:
-    values = []
-    for row in rows:
-        is_selected = row.workload == figure.workload and figure.case.items() <= row.case.items()
-        measured = row.client if figure.systems is CLIENTS else row.target
-        if not is_selected or measured != system:
-            continue
-        name = next((name for name in figure.names if name in row.figures), None)
-        if not row.ok:
-            raise IncompleteError(f"{system}, {figure.title}: records were refused or lost")
-        if name is not None and name not in row.lower_bounds:
-            values.append(float(f"{row.figures[name] * figure.scale:.4g}"))
+    """The values of the last rounds; any earlier ones count as a warm-up."""
+    selected, subject = _selected(figure, system, rows), f"{system}, {figure.title}"
+    if not all(row.ok for row in selected):
+        raise IncompleteError(f"{subject}: records were refused or lost")
+    values = _values(figure, selected[-rounds:])
     if len(values) != rounds:
-        raise IncompleteError(
-            f"{system}, {figure.title}: {len(values)} of {rounds} rounds gave a figure"
-        )
+        raise IncompleteError(f"{subject}: {len(values)} of {rounds} rounds gave a figure")
+    if improves(figure, values):
+        raise IncompleteError(f"{subject}: the rounds were still getting faster: {values}")
     return values
+
+
+def _selected(figure: Figure, system: str, rows: Sequence[Row]) -> list[Row]:
+    return [
+        row
+        for row in rows
+        if row.workload == figure.workload
+        and figure.case.items() <= row.case.items()
+        and system == (row.client if figure.systems is CLIENTS else row.target)
+    ]
+
+
+def _values(figure: Figure, rows: Sequence[Row]) -> list[float]:
+    return [
+        float(f"{row.figures[figure.name] * figure.scale:.4g}")
+        for row in rows
+        if figure.name in row.figures and figure.name not in row.lower_bounds
+    ]

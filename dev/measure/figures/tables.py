@@ -19,7 +19,7 @@ from dev.measure.figures.catalogue import (
     Figure,
 )
 from dev.measure.figures.method import method
-from dev.measure.figures.result import PEGEL, Result, Run
+from dev.measure.figures.result import PEGEL, Result
 from pegel_bench.result import summarize
 
 # Medians that differ by less than this factor count as equal.
@@ -44,23 +44,9 @@ class _Outcome(Enum):
 
 def fill(page: str, result: Result) -> str:
     """Replace what stands between ``<!-- figures: NAME -->`` and ``<!-- end -->``."""
-    parts = {name: _with_origin(figures, result) for name, figures in TABLES.items()}
+    parts = {name: table(figures, result) for name, figures in TABLES.items()}
     parts |= {"summary": _summary(result), "run": method(result), "rebuild": _rebuild(result)}
     return _INCLUDED.sub(lambda found: f"{found[1]}\n{parts[found[2]]}\n\n{found[3]}", page)
-
-
-def _with_origin(figures: Sequence[Figure], result: Result) -> str:
-    """The table, and the runs that its rows come from."""
-    runs = [run for run in result.runs if any(figure.key in run.figures for figure in figures)]
-    origins = list(dict.fromkeys(map(_origin, runs)))
-    text = table(figures, result)
-    if len(origins) > 1:
-        return f"{text}\n\nThe rows come from several runs: {'; '.join(origins)}."
-    return f"{text}\n\nMeasured {origins[0]}." if origins else text
-
-
-def _origin(run: Run) -> str:
-    return f"on {run.date} at commit `{run.commit}`"
 
 
 def _summary(result: Result) -> str:

@@ -1,0 +1,79 @@
+"""Says what shaped the figures of a run, in the same words for the terminal and for each file."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from pegel_bench.result import Report, Row, figure_summary, grouped
+
+
+def listed(values: Any) -> str:
+    """One number of the set-up, or a list of them."""
+    *others, last = (f"{v:,.10g}" for v in (values if isinstance(values, list) else [values]))
+    return f"{', '.join(others)} and {last}" if others else last
+
+
+def conditions(report: Report) -> str:
+    """A sentence on the records, one on the cluster, and one for each target that lacks brokers."""
+    sentences = [", ".join(_records(report)), ", ".join(_cluster(report)), *_outages(report)]
+    return " ".join(f"{text[0].upper()}{text[1:]}." for text in sentences if text)
+
+
+def _records(report: Report) -> Iterator[str]:
+    setup = report.setup
+    if "record_bytes" in setup:
+        varies = setup.get("payload_file") or setup.get("payload") == "json"
+        yield f"records of {listed(setup['record_bytes'])} bytes{' on average' * bool(varies)}"
+    sampled = [row for row in report.rows if row.compression]
+    # The default run also measures latency, with single records.
+    rows = [row for row in sampled if row.workload == "throughput"] or sampled
+    if not rows:
+        return
+    records = _span(rows, "records_per_batch", lambda count: f"{count:,.0f}")
+    if records == "1":
+        yield "one record in each batch"
+    else:
+        size = _span(rows, "bytes_per_batch", lambda size: f"{float(f'{size / 1024:.3g}'):,g}")
+        yield f"batches of {records} records ({size} KiB)"
+    if codecs := sorted({row.compression for row in rows} - {"none"}):
+        ratio = _span(rows, "compression_ratio", lambda ratio: f"{ratio:,.1f}")
+        yield f"compressed {ratio} times with {' and '.join(codecs)}; sizes are before compression"
+    else:
+        yield "not compressed"
+
+
+def _span(rows: Sequence[Row], figure: str, shown: Callable[[float], str]) -> str:
+    """The lowest and the highest median among the cases; one number if they look the same."""
+    medians = [
+        summary.median
+        for by_target in grouped(rows).values()
+        for rounds in by_target.values()
+        if (summary := figure_summary(rounds, figure))
+    ]
+    return " to ".join(dict.fromkeys((shown(min(medians)), shown(max(medians)))))
+
+
+def _cluster(report: Report) -> Iterator[str]:
+    setup = report.setup
+    if "replication" in setup:
+        yield f"replication factor {setup['replication']}"
+    if "min.insync.replicas" in setup:
+        yield f"min.insync.replicas={setup['min.insync.replicas']}"
+    if setup.get("delay_ms") is not None:
+        yield f"proxies add {setup['delay_ms']:g} ms each way between the brokers"
+    syncs = {name: target["syncs"] for name, target in report.targets.items() if "syncs" in target}
+    if len(set(syncs.values())) > 1:
+        yield from (f"on {name} {text}" for name, text in syncs.items())
+    else:
+        yield from set(syncs.values())
+    if "flush_ms" in setup:
+        yield f"a flush of this disk takes {setup['flush_ms']:,.2f} ms"
+
+
+def _outages(report: Report) -> Iterator[str]:
+    for name, target in report.targets.items():
+        if down := target.get("brokers_down"):
+            ids = " and ".join(map(str, down))
+            whose = f" of {name}" if len(report.targets) > 1 else ""
+            yield f"brokers {ids}{whose} were down" if down[1:] else f"broker {ids}{whose} was down"

@@ -1,0 +1,136 @@
+"""A result has one clock for all modes, shows its spread, and names what shaped it."""
+
+import asyncio
+import io
+from random import Random
+
+import pytest
+from rich.console import Console
+
+from dev.support.fake_broker import FakeCluster
+from pegel.protocol.messages.list_offsets import ListOffsetsRequest
+from pegel.protocol.record_batch import Codec
+from pegel.protocol.record_batch.encode import encode_batch
+from pegel_bench import durability
+from pegel_bench.limits import Limits
+from pegel_bench.load.blocking_client import BlockingClient
+from pegel_bench.load.replication import await_replicas
+from pegel_bench.load.spec import LoadResult, ProduceLoad
+from pegel_bench.load.values import Values, json_values
+from pegel_bench.report import files, glance, markdown, page, table
+from pegel_bench.report.conditions import conditions
+from pegel_bench.rows import to_row
+from pegel_bench.stored import describe_batches
+from pegel_bench.targets import Target
+from pegel_bench.verdict import judge
+from tests.bench.reports import report
+
+
+def lagging_row(number=1, name="pegel", lag=3.0, **counts):
+    """100 MB that the leader acknowledges in a second."""
+    result = LoadResult(seconds=1.0, bytes=10**8, sent=1000, acknowledged=1000, **counts)
+    result.replication_seconds = lag
+    return to_row(result, Target(name, "", ""), {"acks": "1"}, "throughput", number)
+
+
+def sampled_row(values, codec):
+    row = lagging_row()
+    describe_batches(row, memoryview(encode_batch(values, timestamps=0, codec=codec)))
+    return row
+
+
+def shown(module, found):
+    found.setup |= {"find_rate": False, "batch_bytes": 16384, "rate": 200}
+    console = Console(file=io.StringIO(), width=300)
+    module.show(console, found)
+    return console.file.getvalue()
+
+
+def test_bars_cards_and_limits_have_the_rate_that_replication_sustains():
+    found = report(lagging_row())
+    assert "25.0 MB/s, 250 records/s" in shown(glance, found)
+    assert '<b class="amount">25.0 MB/s</b>' in page.page(found)
+    found.goals = Limits(min_mb_per_s=60, min_records_per_s=600).goals(found)
+    assert [verdict.holds for verdict in judge(found)] == [False, False]
+
+
+def test_json_keeps_its_keys_and_has_the_rate_of_acknowledgements():
+    document = files.document(report(lagging_row(), lagging_row(name="other")))
+    figures = document["rows"][0]["figures"]
+    assert figures["mb_per_s"] == figures["replicated_mb_per_s"] == 25
+    assert (figures["acknowledged_mb_per_s"], figures["acknowledged_records_per_s"]) == (100, 1000)
+    assert [ratio["figure"] for ratio in document["ratios"]] == ["MB/s", "replicated"]
+
+
+def test_records_that_the_followers_still_lack_do_not_count():
+    assert lagging_row(unreplicated=600).figures["mb_per_s"] == pytest.approx(10)
+
+
+@pytest.mark.parametrize(("seconds", "is_behind"), [(5.4, False), (6.0, True)])
+def test_the_round_trips_of_the_last_request_are_no_backlog(seconds, is_behind):
+    result = LoadResult(seconds=seconds, requests=1000, sent=1000, sent_rate=200)
+    row = to_row(result, Target("pegel", "", "", delay_ms=100), {}, "latency", 1)
+    assert any("falls behind" in note for note in row.notes) is is_behind
+
+
+async def test_the_clock_does_not_include_a_request_for_each_partition():
+    async with FakeCluster(brokers=1) as cluster:
+        for partition in cluster.add_topic("t", partitions=50).partitions:
+            partition.log_end_offset = 7
+        client, ends = BlockingClient(cluster.bootstrap), dict.fromkeys(range(50), 7)
+        _, lacking = await asyncio.to_thread(await_replicas, client, "t", ends, 60)
+        client.close()
+        assert (lacking, len(cluster.requests(ListOffsetsRequest))) == (0, 1)
+
+
+def test_bars_show_the_spread_of_their_rounds():
+    found = report(*(lagging_row(n, lag=lag) for n, lag in enumerate((3.0, 1.0, 1.5), 1)))
+    assert f"{'█' * 10}{'░' * 10}  40.0 MB/s (25.0-50.0)" in shown(glance, found)
+    assert 'width:80.0%"></i><span class="whisker" style="left:50.0%;right:0.0%' in page.page(found)
+
+
+def test_every_report_names_the_batches_the_syncs_and_a_broker_that_is_down():
+    found = report(sampled_row(json_values(Random(1), 100, 1000), Codec.ZSTD))
+    found.setup |= {"min.insync.replicas": 2, "replication": 2, "flush_ms": 5.123}
+    found.targets["pegel"] |= {"syncs": "each write is synced", "brokers_down": [3]}
+    text = conditions(found)
+    assert text.startswith("Batches of 100 records (9")
+    assert " times with zstd" in text
+    assert text.endswith(
+        "Replication factor 2, min.insync.replicas=2, each write is synced, a flush of this disk "
+        "takes 5.12 ms. Broker 3 was down."
+    )
+    reports = shown(glance, found), shown(table, found), page.page(found), markdown.markdown(found)
+    assert all(text in each for each in reports)
+
+
+@pytest.mark.parametrize(
+    ("cluster", "settings", "config", "syncs"),
+    [
+        ("own", {}, {}, "writes are not synced"),
+        ("own", {"log.flush.interval.messages": "1"}, {}, "each write is synced"),
+        ("own", {}, {"flush.ms": "100"}, "writes are synced by flush.ms=100"),
+        (None, {}, {}, durability.UNKNOWN),
+    ],
+)
+def test_syncs_follow_from_the_topic_and_the_brokers(cluster, settings, config, syncs):
+    assert durability.planned(Target("t", "", "", cluster, settings), config)["syncs"] == syncs
+
+
+@pytest.mark.parametrize("size", [120, 1000, 10_000])
+def test_generated_events_compress_like_real_ones(size):
+    row = sampled_row(json_values(Random(1), 200_000 // size, size), Codec.ZSTD)
+    assert 2 < row.figures["compression_ratio"] < 5
+    assert not row.notes
+
+
+@pytest.mark.parametrize(
+    ("lines", "codec", "is_noted"),
+    [(20, Codec.ZSTD, True), (20, Codec.NONE, False), (500, Codec.ZSTD, False)],
+)
+def test_lines_that_repeat_get_a_note_if_they_are_compressed(tmp_path, lines, codec, is_noted):
+    path = tmp_path / "events"
+    path.write_bytes(b"\n".join(json_values(Random(1), lines, 120)))
+    values = Values(ProduceLoad(payload_file=str(path), record_bytes=150)).batch(Random(1), 500)
+    assert len(set(values)) == lines
+    assert any("compresses" in note for note in sampled_row(values, codec).notes) is is_noted
