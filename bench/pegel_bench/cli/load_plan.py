@@ -108,7 +108,10 @@ class LoadPlan:
 
     @property
     def _is_parallel(self) -> bool:
-        return max(self.options.producers, self.options.members, self.options.processes) > 1
+        options = self.options
+        # A process without a partition stays idle with Pegel's client, unless it owes records.
+        processes = 1 if options.drivers == "pegel" and not options.records else options.processes
+        return max(options.producers, options.members, processes) > 1
 
     @property
     def has_consumers(self) -> bool:
@@ -198,6 +201,9 @@ class LoadPlan:
             raise click.UsageError(
                 "--rate -1 needs --mode pipelined: an open loop has a fixed rate"
             )
+        # The other two presets leave acks=0 out of this mode.
+        if "one" in self.modes and "0" in self.acks and self.preset in {"throughput", "end-to-end"}:
+            raise click.UsageError("--mode one waits for each response: give --acks 1,all")
         if "one" in self.modes and self._is_parallel:
             raise click.UsageError(
                 "--mode one has a single producer, member and process: choose another --mode"

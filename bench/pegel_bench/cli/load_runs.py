@@ -65,8 +65,9 @@ class LoadRuns:
             load = self._load(size, 1, is_open=bool(rate))
             if rate and self._client_forms_batches:
                 load.batch_records = math.ceil(rate / _CALLS_PER_SECOND_MAX)
-            pace = {"rate": f"{rate:,.10g}/s"} if rate else _label("mode", mode, modes)
-            bench.context = {**labels, **pace}
+            bench.context = labels | _label("mode", mode, modes)
+            if "open" in modes:
+                bench.context["rate"] = f"{rate:,.10g}/s" if rate else "unlimited"
             load = paced(load, mode, rate / load.batch_records)
             counts = [1] if mode == "one" else self._options.partition_counts
             throughput(bench, load, self._plan.acks, counts, self._plan.clients)
