@@ -90,6 +90,7 @@ def test_commands_are_accepted_as_written(
     (tmp_path / "mirror.toml").write_text("")
     (tmp_path / "shipping.csv").write_text("")
     (tmp_path / "orders.jsonl").write_text("")
+    (tmp_path / "producer.properties").write_text("")
     refused = [why for line in _commands(page.read_text()) if (why := _refusal(line))]
     assert not refused, "\n".join(refused)
 
