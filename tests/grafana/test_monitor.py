@@ -18,6 +18,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import psutil
 import pytest
@@ -98,6 +99,41 @@ def test_the_files_can_be_written_again_unless_one_was_edited(tmp_path):
     (tmp_path / "out" / "compose.yml").write_text("edited")
     assert "is not empty" in run("--compose", "out").output
     assert (tmp_path / "out" / "compose.yml").read_text() == "edited"
+
+
+@pytest.mark.usefixtures("stopped_cluster")
+@pytest.mark.parametrize(
+    ("docker", "given", "target"),
+    [
+        ("engine", "localhost:7", "localhost:7"),
+        ("desktop", "localhost:7", "host.docker.internal:7"),
+        ("desktop", "https://alerts.example/team", "alerts.example"),
+    ],
+)
+def test_containers_keep_a_history_and_use_another_alertmanager(tmp_path, docker, given, target):
+    words = ["--docker", docker, "--history", "a: $b", "--alertmanager", given]
+    assert run("--compose", "out", *words).exit_code == 0
+    assert targets_in(tmp_path / "out")["alertmanager"] == [target]
+    services = yaml.safe_load((tmp_path / "out" / "compose.yml").read_text())["services"]
+    assert list(services) == ["prometheus", "grafana"]
+    prometheus = services["prometheus"]
+    _, volume = prometheus["volumes"]
+    assert volume["source"] == f"{tmp_path}/a: $$b"
+    assert f"--storage.tsdb.path={volume['target']}" in prometheus["command"]
+    assert prometheus["user"].startswith(f"{(tmp_path / 'a: $b').stat().st_uid}:")
+
+
+def test_the_exporter_gets_the_client_properties(tmp_path, monkeypatch):
+    (file := tmp_path / "client.properties").write_text("bootstrap.servers=127.0.0.1:1")
+    assert "--command-config needs --node" in run("-F", str(file)).output
+    for name in "prometheus_program", "_check_running", "_run":
+        monkeypatch.setattr(command, name, Mock())
+    assert run("-F", str(file), "--node", "127.0.0.1:2").exit_code == 0
+    processes, cluster = Mock(), command._run.call_args.args[0]
+    next(stack.Stack(processes, tmp_path, configuration.PORTS, Mock()).start(cluster))
+    words = processes.start.call_args.args[1]
+    assert "127.0.0.1:1" in words
+    assert words[-2:] == ["--command-config", str(file)]
 
 
 def test_a_password_is_readable_in_the_container_but_not_by_other_users(stopped_cluster, tmp_path):

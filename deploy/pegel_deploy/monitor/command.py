@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import platform
 import shlex
 import shutil
@@ -35,6 +36,7 @@ from pegel_deploy.monitor.stack import (
     port_problem,
     prometheus_program,
 )
+from pegel_tools.cli.command_config import chosen_properties, command_config_option
 from pegel_tools.cli.output import echo
 from pegel_tools.cli.value_types import Directory
 
@@ -140,6 +142,9 @@ def _url(_context: click.Context, _option: click.Parameter, text: str | None) ->
     "and under WSL without dockerd]",
 )
 @_port_options
+@command_config_option(
+    "With --node: a client.properties file with the brokers, SASL and TLS settings of the exporter."
+)
 def monitor(
     data_dir: str,
     nodes: list[str],
@@ -161,22 +166,25 @@ def monitor(
     pegel monitor --node a:9098 --node b:9098  for another cluster
     pegel monitor --compose pegel-monitoring   files for `docker compose up`
     """
+    file = chosen_properties()
+    option = "--command-config" if file else "--bootstrap"
     if bootstrap and not nodes:
-        raise click.UsageError("--bootstrap needs --node: the address of each node's HTTP listener")
+        raise click.UsageError(f"{option} needs --node: the address of each node's HTTP listener")
     if docker and not compose:
         raise click.UsageError("--docker needs --compose")
     source_of = click.get_current_context().get_parameter_source
     given = {name: ports[name] for name in ports if source_of(name) != ParameterSource.DEFAULT}
     if compose and (bootstrap or ports["exporter"] != configuration.PORTS["exporter"]):
-        raise click.UsageError("--compose has no exporter: remove --bootstrap and --exporter-port")
-    if compose and (history or own_alertmanager):
-        raise click.UsageError(
-            "--history and --alertmanager do not work with --compose: edit the files that it writes"
-        )
+        raise click.UsageError(f"--compose has no exporter: remove {option} and --exporter-port")
     if compose and 0 in ports.values():
         raise click.UsageError("--compose cannot pick free ports: give their numbers")
     if nodes:
-        cluster = Cluster(Targets(nodes), bootstrap, find_nodes=discovery.RegisteredBrokers(nodes))
+        cluster = Cluster(
+            Targets(nodes),
+            bootstrap,
+            find_nodes=discovery.RegisteredBrokers(nodes),
+            command_config=file.path if file else None,
+        )
     else:
         cluster = _local_cluster(Path(data_dir))
     cluster = replace(
@@ -184,7 +192,7 @@ def monitor(
     )
     if compose:
         desktop = docker == "desktop" if docker else _has_docker_desktop()
-        _write_compose(compose, cluster.targets, desktop, ports)
+        _write_compose(compose, cluster.targets, desktop, ports, history)
         return
     prometheus_program()
     _check_running(cluster.targets.nodes)
@@ -221,19 +229,27 @@ def _has_docker_desktop() -> bool:
     return sys.platform != "linux" or (is_wsl and not shutil.which("dockerd"))
 
 
-def _write_compose(folder: Path, targets: Targets, desktop: bool, ports: Mapping[str, int]) -> None:
-    files = configuration.compose_files(targets, desktop=desktop, ports=ports)
+def _write_compose(
+    folder: Path, targets: Targets, desktop: bool, ports: Mapping[str, int], history: Path | None
+) -> None:
+    kept = configuration.History(history.resolve(), os.getuid(), os.getgid()) if history else None
+    files = configuration.compose_files(targets, desktop=desktop, ports=ports, history=kept)
     try:
         if folder.exists() and any(folder.iterdir()) and not _has_all(folder, files):
             raise MonitorError(f"{folder} is not empty: name a new directory, or remove this one")
         configuration.write(folder, files)
+        if history:  # Docker would create it for root
+            history.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        raise MonitorError(f"{folder} cannot be written: {error.strerror}") from None
+        raise MonitorError(
+            f"{error.filename or folder} cannot be written: {error.strerror}"
+        ) from None
     echo(f"wrote {folder}, for Docker {'Desktop' if desktop else 'Engine'} (see --docker)")
     echo(f"start it with: docker compose -f {shlex.quote(str(folder / 'compose.yml'))} up")
     echo(f"then open Grafana at http://localhost:{ports['grafana']}")
+    unused = {"exporter", "alertmanager"} if targets.alertmanager else {"exporter"}
     for name, port in ports.items():
-        if name != "exporter" and port_problem(port):
+        if name not in unused and port_problem(port):
             echo(f"port {port} is in use: give --{name}-port, unless the containers already run")
 
 

@@ -67,6 +67,15 @@ class Targets:
     login: tuple[str, str] | None = None
 
 
+@dataclass(frozen=True, slots=True)
+class History:
+    """The absolute directory for the data of Prometheus' container, and the ids of its owner."""
+
+    directory: Path
+    user: int
+    group: int
+
+
 def nodes_json(nodes: Sequence[str]) -> str:
     """The content of ``NODES_FILE``, in the format of Prometheus' file-based discovery."""
     return json.dumps([{"targets": list(nodes), "labels": {"cluster": "local"}}]) + "\n"
@@ -137,7 +146,11 @@ def rules_without_keep_firing() -> dict[str, str]:
 
 
 def compose_files(
-    targets: Targets, *, desktop: bool, ports: Mapping[str, int] = PORTS
+    targets: Targets,
+    *,
+    desktop: bool,
+    ports: Mapping[str, int] = PORTS,
+    history: History | None = None,
 ) -> dict[str, str]:
     """``program_files`` as containers need them, and ``compose.yml``.
 
@@ -151,11 +164,23 @@ def compose_files(
             exporters=_from_desktop(targets.exporters),
             apps=_from_desktop(targets.apps),
             benches=_from_desktop(targets.benches),
+            alertmanager=targets.alertmanager and _url_from_desktop(targets.alertmanager),
             login=targets.login,
         )
     alertmanager = f"{'alertmanager' if desktop else 'localhost'}:{ports['alertmanager']}"
-    files = program_files(replace(targets, alertmanager=alertmanager))
-    return files | {"compose.yml": _compose_yml(desktop, ports)}
+    files = program_files(replace(targets, alertmanager=targets.alertmanager or alertmanager))
+    if targets.alertmanager:
+        del files[ALERTMANAGER_FILE]
+    return files | {"compose.yml": _compose_yml(desktop, ports, targets.alertmanager, history)}
+
+
+def _url_from_desktop(text: str) -> str:
+    url = urlsplit(text)
+    if url.hostname not in _LOOPBACK:
+        return text
+    return url._replace(
+        netloc=f"{_DESKTOP_HOST}:{url.port}" if url.port else _DESKTOP_HOST
+    ).geturl()
 
 
 def _from_desktop(addresses: Sequence[str]) -> list[str]:
@@ -163,7 +188,19 @@ def _from_desktop(addresses: Sequence[str]) -> list[str]:
     return [f"{_DESKTOP_HOST}:{port}" if host in _LOOPBACK else it for it, host, port in parsed]
 
 
-def _compose_yml(desktop: bool, ports: Mapping[str, int]) -> str:
+def _history_lines(history: History) -> str:
+    """A further volume, and a user who may write there; the image's own is ``nobody``."""
+    # Compose expands variables even within quotes.
+    source = json.dumps(str(history.directory).replace("$", "$$"), ensure_ascii=False)
+    return (
+        f"      - {{type: bind, source: {source}, target: /history, bind: {{selinux: z}}}}\n"
+        f'    user: "{history.user}:{history.group}"\n'
+    )
+
+
+def _compose_yml(
+    desktop: bool, ports: Mapping[str, int], own_alertmanager: str | None, history: History | None
+) -> str:
     def network(port: int) -> str:
         return f'ports: ["127.0.0.1:{port}:{port}"]' if desktop else "network_mode: host"
 
@@ -172,9 +209,9 @@ def _compose_yml(desktop: bool, ports: Mapping[str, int]) -> str:
     source = f"{'prometheus' if desktop else 'localhost'}:{prometheus}"
     variables = grafana_settings.environment(f"{listen}:{grafana}", source, "/etc/pegel/dashboards")
     environment = "\n".join(f'      {name}: "{value}"' for name, value in variables.items())
-    return f"""\
+    text = f"""\
 # Grafana is at http://localhost:{grafana} (no login), Prometheus at :{prometheus}, \
-Alertmanager at :{alertmanager}.
+Alertmanager at {own_alertmanager or f":{alertmanager}"}.
 # For Docker {"Desktop" if desktop else "Engine on Linux"}; \
 `pegel monitor --compose` writes this file for either kind.
 services:
@@ -183,9 +220,15 @@ services:
     {network(prometheus)}
     volumes:
       - ./prometheus:/etc/prometheus:ro,z
+{_history_lines(history) if history else ""}\
     command:
       - --config.file=/etc/{PROMETHEUS_FILE}
       - --web.listen-address={listen}:{prometheus}
+"""
+    if history:
+        text += "      - --storage.tsdb.path=/history\n"
+    if not own_alertmanager:
+        text += f"""\
   alertmanager:
     image: prom/alertmanager:v0.27.0
     {network(alertmanager)}
@@ -195,6 +238,8 @@ services:
       - --config.file=/etc/alertmanager/alertmanager.yml
       - --web.listen-address={listen}:{alertmanager}
       - --cluster.listen-address=
+"""
+    return f"""{text}\
   grafana:
     image: grafana/grafana:11.3.0
     {network(grafana)}

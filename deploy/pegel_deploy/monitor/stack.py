@@ -26,13 +26,15 @@ _TOO_OLD = "The rules need Prometheus 2.26 or newer, and 2.42 for all features; 
 class Cluster:
     """What is monitored. ``access`` has the environment variables with which a command logs in.
 
-    ``find_nodes`` keeps the nodes of ``targets`` up to date.
+    ``find_nodes`` keeps the nodes of ``targets`` up to date. ``command_config`` is the path of
+    the exporter's client.properties.
     """
 
     targets: Targets
     bootstrap: str | None
     access: Mapping[str, str] = field(default_factory=dict)
     find_nodes: Finder = lambda scraped: scraped
+    command_config: str | None = None
 
 
 def prometheus_program() -> str:
@@ -95,7 +97,7 @@ class Stack:
         targets = cluster.targets
         configuration.write(self._folder, configuration.program_files(targets))
         if cluster.bootstrap is not None:
-            exporter = self._start_exporter(cluster.bootstrap, cluster.access)
+            exporter = self._start_exporter(cluster.bootstrap, cluster)
             targets = replace(targets, exporters=[exporter])
             yield "exporter", f"http://{exporter}/metrics"
             if not self._processes.wait_for_page(f"http://{exporter}/healthz", attempts=15):
@@ -115,10 +117,12 @@ class Stack:
     def _address(self, name: str) -> str:
         return f"{HOST}:{self._ports[name] or self._free.find(1)[0]}"
 
-    def _start_exporter(self, bootstrap: str, access: Mapping[str, str]) -> str:
+    def _start_exporter(self, bootstrap: str, cluster: Cluster) -> str:
         address = self._address("exporter")
         command = [sys.executable, "-m", "pegel", "exporter", "-b", bootstrap, "--listen", address]
-        self._processes.start("exporter", command, f"http://{address}/metrics", access)
+        if cluster.command_config:
+            command += ["--command-config", cluster.command_config]
+        self._processes.start("exporter", command, f"http://{address}/metrics", cluster.access)
         return address
 
     def _start_alertmanager(self) -> tuple[str | None, str]:

@@ -6,6 +6,7 @@ from click.testing import CliRunner
 
 from pegel_tools.cli.login import chosen_login
 from pegel_tools.cli.options import chosen_tls, cluster_options
+from tests.tools.cli.commands import COMMANDS
 
 JAVA = """bootstrap.servers=file:1
 security.protocol=SASL_SSL
@@ -37,3 +38,29 @@ def test_precedence(text, tmp_path):
 def test_a_bad_file_never_leads_to_the_default_cluster(text, tmp_path):
     (file := tmp_path / "client.properties").write_text(text)
     assert CliRunner(env={"PEGEL_BOOTSTRAP": None}).invoke(show, f"-F {file}").exit_code == 2
+
+
+def test_every_command_that_connects_takes_the_file():
+    needs = {
+        "--bootstrap": "-F",
+        "--from-user": "--from-command-config",
+        "--to-user": "--to-command-config",
+    }
+    for path, command in COMMANDS.items():
+        flags = {flag for parameter in command.params for flag in parameter.opts}
+        assert {needs[flag] for flag in flags & needs.keys()} <= flags, path
+
+
+@pytest.mark.parametrize(("text", "told"), [(JAVA, "PLAINTEXT"), ("", "no bootstrap.servers")])
+def test_testing_refuses_a_file_that_it_cannot_follow(text, told, tmp_path):
+    (file := tmp_path / "client.properties").write_text(text)
+    runner = CliRunner(env={"PEGEL_BOOTSTRAP": "127.0.0.1:1"})
+    done = runner.invoke(COMMANDS["testing",], f"-F {file} true")
+    assert done.exit_code == 2
+    assert told in done.output
+
+
+def test_testing_takes_the_brokers_from_the_file(tmp_path):
+    (file := tmp_path / "client.properties").write_text("bootstrap.servers=file:1")
+    context = COMMANDS["testing",].make_context("testing", ["-F", str(file)])
+    assert context.params["bootstrap"] == "file:1"

@@ -20,6 +20,7 @@ _SYNONYMS = {"metadata.broker.list": "bootstrap.servers", "sasl.mechanisms": "sa
 class ClientProperties:
     """``login`` is for ``credentials_of``; ``unused`` has the settings that have no effect."""
 
+    path: str = ""
     bootstrap: str = ""
     client_id: str = ""
     login: dict[str, str] = field(default_factory=dict)
@@ -35,6 +36,7 @@ def read_client_properties(path: str) -> ClientProperties:
     if protocol not in _PROTOCOLS:
         raise ValueError(f"security.protocol must be one of {', '.join(_PROTOCOLS)}")
     return ClientProperties(
+        path=path,
         bootstrap=settings.pop("bootstrap.servers", ""),
         client_id=settings.pop("client.id", ""),
         login=_take_login(settings) if protocol.startswith("SASL") else {},

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import os
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
@@ -13,6 +12,13 @@ from pegel_tools.cli.output import echo
 
 if TYPE_CHECKING:
     from pegel_tools.cli.client_properties import ClientProperties
+
+F = TypeVar("F", bound=Callable[..., object])
+
+_HELP = (
+    "A client.properties file with the brokers, SASL and TLS settings, as for Kafka's scripts "
+    "or kcat. Options override the file, and the file overrides variables."
+)
 
 
 class _CommandConfig(ConnectionOption):
@@ -28,8 +34,7 @@ class _CommandConfig(ConnectionOption):
             assert isinstance(opts, dict)
             found = self._read(ctx, path)
             self._apply(ctx, opts, path, found)
-            if found.unused:
-                echo(f"pegel: {path}: without effect here: {', '.join(found.unused)}", err=True)
+            warn_of_unused(found)
         return path, rest
 
     def _apply(
@@ -39,7 +44,7 @@ class _CommandConfig(ConnectionOption):
         if found.bootstrap:
             # As a default, it would lose against PEGEL_BOOTSTRAP, which may be another cluster.
             opts.setdefault("bootstrap", found.bootstrap)
-        elif "bootstrap" not in opts and not os.environ.get("PEGEL_BOOTSTRAP"):
+        elif "bootstrap" not in opts and not _has_bootstrap_variable(ctx):
             problem = f"{path} has no bootstrap.servers: add them, or give --bootstrap"
             raise click.BadParameter(problem, ctx, self)
 
@@ -72,13 +77,18 @@ class ProducerConfig(_CommandConfig):
             super()._apply(ctx, opts, path, found)
 
 
-command_config_option = click.option(
-    "-F",
-    "--command-config",
-    cls=_CommandConfig,
-    help="A client.properties file with the brokers, SASL and TLS settings, as for Kafka's scripts "
-    "or kcat. Options override the file, and the file overrides variables.",
-)
+def _has_bootstrap_variable(ctx: click.Context) -> bool:
+    """Whether PEGEL_BOOTSTRAP is set, and this command reads it."""
+    return any(p.name == "bootstrap" and p.resolve_envvar_value(ctx) for p in ctx.command.params)
+
+
+def warn_of_unused(file: ClientProperties) -> None:
+    if file.unused:
+        echo(f"pegel: {file.path}: without effect here: {', '.join(file.unused)}", err=True)
+
+
+def command_config_option(text: str = _HELP) -> Callable[[F], F]:
+    return click.option("-F", "--command-config", cls=_CommandConfig, help=text)
 
 
 def chosen_properties() -> ClientProperties | None:

@@ -71,7 +71,7 @@ def login_options(function: F, login: str = "--user") -> F:
     file = click.Path(exists=True, dir_okay=False)
     return with_options(
         function,
-        command_config_option,
+        command_config_option(),
         kept_option(
             _LOGIN,
             login,

@@ -61,7 +61,7 @@ def test_it_may_be_saved_in_other_ways(data: bytes) -> None:
         ("true", '"yes"', "true or false"),
         ("limit", "same_names = true\nlimit", "records would be copied in a loop"),
         ('"2MB/s"', '"fast"', "limit"),
-        ("logs-*", "^logs$", "neither a topic nor a pattern"),
+        ("logs-*", "logs$", "neither a topic nor a pattern"),
         ('["orders", "logs-*"]', "[]", "has no topics"),
         ("[[routes]]", "[routes]", r"needs a section \[\[routes\]\]"),
         ("sites.edge", 'sites."e.1"', "the name of a site"),

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
+from pegel_tools.cli.command_config import warn_of_unused
 from pegel_tools.cli.login import MECHANISM_NAMES, credentials_of, read_password, with_options
 from pegel_tools.cli.value_types import SECONDS
 
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
 F = TypeVar("F", bound=Callable[..., object])
 
 _LOGIN_OPTIONS = {
+    "command_config": ("FILE", "A client.properties file with the SASL and TLS settings of {}."),
     "user": ("NAME", "User to authenticate as in {}."),
     "password_file": ("FILE", "File whose first line is that user's password."),
     "mechanism": ("NAME", "SASL mechanism. [default: SCRAM-SHA-512]"),
@@ -52,7 +54,7 @@ def route_options(function: F) -> F:
             "topics",
             multiple=True,
             metavar="PATTERN",
-            help="A topic, or a pattern such as 'logs-*'; repeatable. [default: all]",
+            help="A topic, or a pattern such as 'logs-*' or '^logs-'; repeatable. [default: all]",
         ),
         click.option(
             "--same-names", is_flag=True, help="Copies keep the names of their topics, for a move."
@@ -149,10 +151,36 @@ def connector(plan: Plan, timeout: float) -> Callable[[str], AsyncClient]:
     return lambda name: AsyncClient(plan.sites[name].bootstrap, options=options[name])
 
 
+def _with_properties(options: ClientOptions, path: str) -> ClientOptions:
+    from pegel.security.tls import client_contexts
+    from pegel_tools.cli.client_properties import read_client_properties
+
+    try:
+        file = read_client_properties(path)
+        if file.tls:
+            client_contexts(file.tls)
+    except (OSError, ValueError) as error:
+        raise ValueError(f"{path}: {error}") from None
+    warn_of_unused(file)
+    return replace(
+        options,
+        client_id=file.client_id or options.client_id,
+        credentials=credentials_of(file.login),
+        tls=file.tls,
+    )
+
+
 def _client_options(site: Site, timeout: float) -> ClientOptions:
     from pegel.config import ClientOptions
     from pegel.security.tls import Tls, client_contexts
 
+    options = ClientOptions(
+        client_id="pegel-mirror", request_timeout=timeout, connect_timeout=timeout
+    )
+    if path := site.login.get("command_config"):
+        if len(site.login) > 1 or site.tls:
+            raise ValueError(f"put all settings for SASL and TLS into {path}, or none")
+        return _with_properties(options, path)
     login = {key: value for key, value in site.login.items() if not key.startswith("tls_")}
     if "token_file" in login and len(login) > 1:
         raise ValueError("a token file needs no other credentials: leave out the other login keys")
@@ -168,10 +196,4 @@ def _client_options(site: Site, timeout: float) -> ClientOptions:
         files = [site.login.get(f"tls_{key}") for key in ("ca", "certificate", "key")]
         tls = Tls(ca=files[0], certificate=files[1], key=files[2])
         client_contexts(tls)
-    return ClientOptions(
-        client_id="pegel-mirror",
-        request_timeout=timeout,
-        connect_timeout=timeout,
-        credentials=credentials_of(login),
-        tls=tls,
-    )
+    return replace(options, credentials=credentials_of(login), tls=tls)

@@ -10,11 +10,12 @@ from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 
+from pegel.consumer.topics import parse_topics
 from pegel.errors import PegelError
 
 SITE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,39}")
 _POSITIONS_TOPIC = re.compile(rf"__mirror\.({SITE_NAME.pattern})\.positions")
-_WILDCARDS = frozenset("*?[")
+_WILDCARDS = frozenset("*?[^")
 
 
 class MirrorError(PegelError):
@@ -90,7 +91,9 @@ class Route:
         )
 
     def asks_for(self, topic: str) -> bool:
-        return matches(topic, (p for p in self.topics if topic[0] != "_" or p.startswith("_")))
+        return matches(
+            topic, (p for p in self.topics if topic[0] != "_" or p.startswith(("_", "^_")))
+        )
 
     def unmatched_topics(self, names: Collection[str], *, wildcards: bool = False) -> list[str]:
         """A sentence for each name that is none of these topics, such as a mistyped one.
@@ -122,4 +125,10 @@ def origins_among(topics: Iterable[str]) -> set[str]:
 
 
 def matches(name: str, patterns: Iterable[str]) -> bool:
-    return any(fnmatchcase(name, pattern) for pattern in patterns)
+    """A pattern has wildcards, or is a regular expression that begins with ^, as for consumers."""
+    return any(
+        parse_topics([pattern]).match(name)
+        if pattern.startswith("^")
+        else fnmatchcase(name, pattern)
+        for pattern in patterns
+    )

@@ -9,12 +9,20 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from pegel.config import parse_bootstrap
+from pegel.consumer.topics import parse_topics
 from pegel.runtime.parsing.sizes import parse_rate
 from pegel.runtime.untrusted_text import decode_text
 from pegel_tools.addons.mirror.routes import SITE_NAME, Route
 
 # Named like the options of all other commands.
-FILE_KEYS = ("password_file", "token_file", "tls_ca", "tls_certificate", "tls_key")
+FILE_KEYS = (
+    "command_config",
+    "password_file",
+    "token_file",
+    "tls_ca",
+    "tls_certificate",
+    "tls_key",
+)
 _TEXT_KEYS = ("bootstrap", "user", "mechanism", "token_endpoint", "token_scope", *FILE_KEYS)
 _ROUTE_KEYS = ("from", "to", "topics", "groups", "same_names", "both_ways", "limit")
 _TOPIC_PATTERN = re.compile(r"[A-Za-z0-9._*?\[\]!-]+")
@@ -130,7 +138,7 @@ def _routes(section: object, sites: Collection[str]) -> list[Route]:
     if not topics:
         raise ValueError(f"{where} has no topics; leave the key out to copy all")
     for pattern in topics:
-        if not _TOPIC_PATTERN.fullmatch(pattern):
+        if not pattern.startswith("^") and not _TOPIC_PATTERN.fullmatch(pattern):
             raise ValueError(f"{where}: {pattern!r} is neither a topic nor a pattern like logs-*")
     try:
         rate = parse_rate(str(keys["limit"])) if "limit" in keys else None
@@ -154,7 +162,13 @@ def _patterns(keys: Mapping[str, Any], key: str, where: str) -> tuple[str, ...]:
         raise ValueError(
             f'{where}: {key} must be a list such as ["orders", "logs-*"], not {value!r}'
         )
-    return tuple(part.strip() for text in texts for part in text.split(",") if part.strip())
+    parts = (part for text in texts for part in ([text] if text[:1] == "^" else text.split(",")))
+    patterns = tuple(part.strip() for part in parts if part.strip())
+    try:
+        parse_topics(pattern for pattern in patterns if pattern.startswith("^"))
+    except ValueError as error:
+        raise ValueError(f"{where}: {error}") from None
+    return patterns
 
 
 def _flag(keys: Mapping[str, Any], key: str, where: str) -> bool:
