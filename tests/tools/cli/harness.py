@@ -51,7 +51,7 @@ async def on_node(node: NodeUnderTest, line: str) -> str:
 
 
 @asynccontextmanager
-async def node_and_commands():
+async def node_and_commands(**settings):
     """Yield a real node's client, and a function that runs a line and checks its exit code."""
 
     async def run(line, code=0, stdin=b""):
@@ -59,7 +59,7 @@ async def node_and_commands():
         assert found == code, out + err
         return SimpleNamespace(out=out, err=err)
 
-    async with running_node() as node:
+    async with running_node(**settings) as node:
         cluster = SimpleNamespace(bootstrap="{}:{}".format(*node.node.addresses.client))
         async with AsyncClient(cluster.bootstrap) as client:
             yield client, run

@@ -37,7 +37,7 @@ async def test_the_life_of_a_topic() -> None:
         assert (code, out, len(err.splitlines())) == (1, "", 1)
         assert "already exists" in err
         code, out, _ = await pegel(cluster, "topics", "create", "t", "--if-not-exists", "--json")
-        assert json.loads(out) == {"topic": "t", "created": False}
+        assert json.loads(out) == {"topic": "t", "created": False, "executed": True}
         code, out, _ = await pegel(cluster, "topics", "list")
         assert [line.split()[0] for line in out.splitlines()] == ["TOPIC", "t"]
         code, out, _ = await pegel(cluster, "topics", "describe", "t", "--json")

@@ -6,7 +6,7 @@ import json
 import signal
 from contextlib import nullcontext
 from types import SimpleNamespace
-from unittest.mock import AsyncMock, call
+from unittest.mock import AsyncMock, call, patch
 
 import pytest
 
@@ -127,7 +127,11 @@ async def test_what_can_be_deleted_is_deleted_and_each_failure_reported() -> Non
         assert ["'TYPO'" in line or "'b'" in line for line in err.splitlines()] == [True, True]
         cluster.add_topic("t")
         code, out, err = await pegel(cluster, "topics", "delete", "TYPO", "t", "--json")
-        assert (code, json.loads(out), err.count("\n")) == (1, {"deleted": ["t"]}, 1)
+        assert (code, json.loads(out), err.count("\n")) == (
+            1,
+            {"deleted": ["t"], "executed": True},
+            1,
+        )
 
 
 @pytest.mark.process
@@ -374,7 +378,7 @@ def test_a_reset_without_a_clear_target_changes_nothing(command, mistake, code) 
 
 
 def test_only_the_named_group_is_deleted(command) -> None:
-    assert command.json("delete", "g") == {"deleted": ["g"]}
+    assert command.json("delete", "g") == {"deleted": ["g"], "executed": True}
     assert command.admin.mock_calls == [call.delete_group("g", timeout=TIMEOUT)]
 
 
@@ -390,7 +394,8 @@ def test_a_forward_shift_needs_a_commit(command, shift) -> None:
 
 
 def test_a_dry_run_fails_while_the_group_has_members(command) -> None:
-    command.run("reset-offsets", "g", "--to-earliest", "--dry-run", code=1)
+    with patch("pegel_tools.dry_run.rights.check_offset_rights"):
+        command.run("reset-offsets", "g", "--to-earliest", "--dry-run", code=1)
 
 
 def test_the_values_of_a_description(command) -> None:
@@ -427,6 +432,7 @@ def test_the_values_of_a_description(command) -> None:
     }
     assert found == {
         "group": "g",
+        "member_count": 1,
         "state": "Stable",
         "type": "consumer",
         "epoch": 5,

@@ -60,7 +60,7 @@ def test_commands_share_one_vocabulary(path: tuple[str, ...]) -> None:
         ("cluster balance --watch --dry-run", "execute", False),
         ("cluster drain 1", "execute", True),
         ("cluster drain 1 --dry-run", "execute", False),
-        ("topics trim t", "execute", False),
+        ("topics trim t --dry-run", "execute", False),
         ("topics trim t --execute", "execute", True),
         ("cluster elect t -p 2", "partition", 2),
         ("cluster elect t", "partition", None),

@@ -580,6 +580,7 @@ def plan_document(planned: Plan) -> dict[str, object]:
         "brokers": [
             {
                 "id": broker,
+                "broker": broker,
                 "replicas": [planned.before[broker].replicas, after.replicas],
                 "leaders": [planned.before[broker].leaders, after.leaders],
                 "bytes": [planned.before[broker].size_bytes, after.size_bytes],

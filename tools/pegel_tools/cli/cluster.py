@@ -189,6 +189,7 @@ def _document(
     brokers = [
         {
             "id": b.node_id,
+            "broker": b.node_id,
             "host": b.host,
             "port": b.port,
             "rack": b.rack,

@@ -77,7 +77,10 @@ async def show_configs(
     what = kind.name.lower().partition("_")[0]
     if options["as_json"]:
         values = [{"key": e.name, "value": e.value, "source": e.source.name} for e in shown]
-        print_json({what: name or None, "configs": values})
+        subject: dict[str, object] = {what: name or None}
+        if what == "broker":
+            subject["id"] = int(name) if name.isdecimal() else None
+        print_json({**subject, "configs": values, "settings": {e.name: e.value for e in shown}})
     elif not shown:
         echo(
             f"all settings of {what} {name} are defaults; --all shows them"

@@ -48,6 +48,8 @@ async def delete_offsets(
     pegel groups delete-offsets billing --topic refunds
     pegel groups delete-offsets billing --topic refunds --execute
     """
+    from pegel_tools.dry_run.rights import check_offset_rights
+
     async with connect(bootstrap, timeout) as client:
         known = await client.admin.group_offsets(name, timeout=timeout)
         if not known:  # a mistyped group is an error of its own
@@ -57,6 +59,7 @@ async def delete_offsets(
         if execute:
             await _delete(client.admin, name, offsets, timeout)
         elif execute is False:
+            await check_offset_rights(client, name, "delete", topics, timeout)
             await _check_members(client.admin, name, topics, timeout)
     if as_json:
         rows = [{"topic": t, "partition": n, "offset": at} for (t, n), at in offsets.items()]

@@ -10,6 +10,7 @@ import click
 
 from pegel_tools.cli.deleting import delete_each
 from pegel_tools.cli.options import cluster_options, connect, fail, json_option
+from pegel_tools.cli.output import echo
 from pegel_tools.cli.topic_patterns import expand_patterns
 from pegel_tools.cli.vocabulary import (
     checked_topics,
@@ -20,6 +21,7 @@ from pegel_tools.cli.vocabulary import (
 
 if TYPE_CHECKING:
     from pegel.admin.admin import Admin
+    from pegel.client import AsyncClient
 
 
 @click.command()
@@ -49,12 +51,14 @@ async def delete(
     if execute is None:
         execute = not any(map(is_pattern, names))
     async with connect(bootstrap, timeout) as client:
+        chosen = await expand_patterns(client, names, timeout, must_match=not if_exists)
         if not execute:
             await _check_enabled(client.admin, timeout)
+            await _warn_of_rights(client, chosen, timeout)
         step = client.delete_topic if execute else partial(_check_topic, client.admin)
         await delete_each(
             "topic",
-            await expand_patterns(client, names, timeout, must_match=not if_exists),
+            chosen,
             partial(step, timeout=timeout),
             as_json=as_json,
             execute=execute,
@@ -71,6 +75,17 @@ async def _check_enabled(admin: Admin, timeout: float) -> None:
         configs = await admin.describe_config("broker", str(broker), timeout=timeout)
         if any((one.name, one.value) == ("delete.topic.enable", "false") for one in configs):
             fail("topics cannot be deleted, because the cluster has delete.topic.enable=false")
+
+
+async def _warn_of_rights(client: AsyncClient, names: list[str], timeout: float) -> None:
+    """Only warn, because brokers do not report Delete on the cluster, which would also do."""
+    from pegel.errors import AuthorizationError
+    from pegel_tools.dry_run.rights import check_topic_rights
+
+    try:
+        await check_topic_rights(client, names, "delete", timeout)
+    except AuthorizationError as error:
+        echo(f"pegel: this will fail unless you have Delete on the cluster: {error}", err=True)
 
 
 async def _check_topic(admin: Admin, name: str, *, timeout: float) -> None:

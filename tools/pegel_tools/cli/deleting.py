@@ -47,7 +47,7 @@ async def delete_each(
             echo(f"{'deleted' if execute else 'would delete'} {kind} {name}")
     if as_json:
         preview = {"deleted": [], "executed": False, "would_delete": deleted}
-        print_json({"deleted": deleted} if execute else preview)
+        print_json({"deleted": deleted, "executed": True} if execute else preview)
     elif deleted and not execute:
         echo("nothing was changed; run it with --execute to do it")
     if has_failed:

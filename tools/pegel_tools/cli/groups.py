@@ -133,7 +133,8 @@ async def list_groups(
     warn_unchecked(gaps)
     rows = [row for row in rows if row["topics"] or not topics]
     if as_json:
-        print_json({"groups": rows, "unchecked": gaps.document()})
+        documents = [{**row, "member_count": row["members"]} for row in rows]
+        print_json({"groups": documents, "unchecked": gaps.document()})
     elif rows:
         shown = [
             row | {"state": _state(row["state"]), "topics": ",".join(row["topics"])} for row in rows
@@ -288,6 +289,7 @@ async def reset_offsets(
     pegel groups reset-offsets billing-v2 --from-group billing --execute
     """
     from pegel_tools.dry_run.reset_offsets import at_end, plan_reset
+    from pegel_tools.dry_run.rights import check_offset_rights
 
     wanted = [
         to_earliest,
@@ -326,6 +328,8 @@ async def reset_offsets(
         too_old = [] if to_time is None or as_json else await at_end(client, after)
         if execute:
             await client.admin.alter_group_offsets(name, after, timeout=timeout)
+        elif execute is False:
+            await check_offset_rights(client, name, "read", (tp.topic for tp in after), timeout)
         members = 0 if execute else await offset_reset.count_members(client, name, timeout)
         left_out = (
             []
@@ -368,6 +372,7 @@ def _details(group: GroupDescription, lags: Sequence[PartitionLag]) -> dict[str,
         "epoch": group.epoch,
         "assignor": group.assignor,
         "coordinator": group.coordinator,
+        "member_count": len(group.members),
         "members": [
             {
                 "member_id": m.member_id,

@@ -237,7 +237,9 @@ async def create(
 def _report_creation(name: str, *, is_new: bool, execute: bool, as_json: bool) -> None:
     if as_json:
         preview = {"created": False, "executed": False, "would_create": is_new}
-        print_json({"topic": name, **({"created": is_new} if execute else preview)})
+        print_json(
+            {"topic": name, **({"created": is_new, "executed": True} if execute else preview)}
+        )
     elif is_new:
         echo(f"{'created' if execute else 'would create'} topic {name}")
     else:
@@ -428,7 +430,7 @@ async def alter(
             if execute or replication is not None:
                 await check_minimum(client, name, changes, replication, timeout)
             if as_json:
-                print_json({**done, "executed": execute})
+                print_json({**done, "settings": changes, "executed": execute})
             else:
                 _report_changes(name, changes, partitions, replication, execute=execute)
     if not execute and not as_json:
@@ -513,6 +515,7 @@ def _summary(topic: TopicDescription) -> dict[str, object]:
         "topic": topic.name,
         "id": str(topic.topic_id),
         "partitions": len(topic.partitions),
+        "partition_count": len(topic.partitions),
         "replication": topic.replication,
         "internal": topic.is_internal,
     }

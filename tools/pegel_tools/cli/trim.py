@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     "--before-time", "--before", unlisted=["--before"], text="Delete older records.", past=True
 )
 @click.option("--all", "everything", is_flag=True, help="Delete all records that exist now.")
-@preview_options("Delete the records.", default=False)
+@preview_options("Delete the records. Without this, only show them.", default=None)
 @json_option()
 async def trim(
     name: str,
@@ -42,7 +42,7 @@ async def trim(
     before_offset: int | None,
     before_time: int | None,
     everything: bool,
-    execute: bool,
+    execute: bool | None,
     as_json: bool,
 ) -> None:
     """Delete the oldest records of a topic, on every replica. This cannot be undone.
@@ -55,6 +55,8 @@ async def trim(
     pegel topics trim orders --before-time 2d --execute
     pegel topics trim orders --partition 0 --before-offset 1200 --execute
     """
+    from pegel_tools.dry_run.rights import check_topic_rights
+
     given = [before_offset is not None, before_time is not None, everything]
     if sum(given) != 1:
         raise click.UsageError("give exactly one of --before-offset, --before-time and --all")
@@ -71,11 +73,13 @@ async def trim(
             targets = await _delete(client, name, targets, timeout)
         else:
             await _check_policy(client, name, timeout)
+        if execute is False:
+            await check_topic_rights(client, [name], "delete", timeout)
     rows = [
         (tp.partition, starts[tp.partition], max(offset, starts[tp.partition]))
         for tp, offset in sorted(targets.items())
     ]
-    _show(name, rows, execute=execute, as_json=as_json)
+    _show(name, rows, execute=bool(execute), as_json=as_json)
 
 
 async def _delete(
