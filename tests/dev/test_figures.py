@@ -228,13 +228,13 @@ def test_our_client_is_compared_with_the_better_of_the_others():
     assert "**2.0 × slower**" in page
 
 
-def published_reads(kafka_rates):
+def published_reads(kafka_rates, **fields):
     targets = [Target(name, "", "") for name in ("pegel", "kafka")]
     with patch("pegel_bench.bench.free_bytes", return_value=None):
         bench = SteadyBench(targets, Watcher(print, print), Interrupt(), {}, rounds=5)
     for number, target, _ in bench.turns(["read"]):
         figures = {"mb_per_s": kafka_rates[number - 1] if target.name == "kafka" else 100 + number}
-        bench.add(Row(target=target.name, workload="consume", case={}, figures=figures))
+        bench.add(Row(target=target.name, workload="consume", case={}, figures=figures, **fields))
     return values_of(bench.report.rows, 5, [BY_KEY["read"]])["read"]
 
 
@@ -244,6 +244,11 @@ def test_rounds_are_added_for_both_systems_until_the_last_five_are_level():
         "pegel": [103, 104, 105, 106, 107],
         "kafka": [50, 51, 52, 53, 50],
     }
+
+
+def test_a_failed_load_ends_its_part_at_once_with_the_reason():
+    with pytest.raises(PegelError, match="3 records were never acknowledged"):
+        published_reads([], ok=False, unacknowledged=3)
 
 
 def test_rounds_that_keep_rising_are_not_published():

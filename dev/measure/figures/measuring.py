@@ -166,9 +166,11 @@ class SteadyBench(Bench):
     """Adds rounds to a case that still gets faster, up to twice as many; the last ones count."""
 
     def turns(self, cases: Sequence[C], *, warm_up: bool = True) -> Iterator[tuple[int, Target, C]]:
-        """Raises PegelError: Kafka does not get warm."""
+        """Raises PegelError: Kafka does not get warm, or a load has failed."""
         rows_by_case: list[list[Row]] = [[] for _ in cases]
         for number, target, index in self._turns(rows_by_case, warm_up=warm_up):
+            if failures := self.report.failures:  # which also end a warm-up early
+                raise PegelError(failures[0])
             if number != WARM_UP and not target.is_steady:
                 raise PegelError("Kafka's JVMs were still compiling when their warm-up ended")
             earlier_rows = len(self.report.rows)
