@@ -41,6 +41,8 @@ _JVM_STEP_SECONDS = 10.0
 _PARTITIONS_AT_ONCE = 5_000
 # Seconds until a partition has a leader, if it is one of ten thousand on slow cores.
 _FOR_EACH_PARTITION = 0.06
+# Besides the rows of an ack mode, those of these workloads depend on batches and compression.
+_ALSO_DESCRIBED = ("consume", "queue", "sweep", "transactions")
 
 
 @dataclass(slots=True)
@@ -79,6 +81,8 @@ class Bench:
     report: Report = field(init=False)
 
     def __post_init__(self) -> None:
+        with contextlib.suppress(KeyError, ValueError):  # the brokers refuse what is not a number
+            self.min_insync = int(self.topic_config["min.insync.replicas"])
         self.report = Report(
             command=shlex.join(["pegel", *sys.argv[1:]]),
             environment=environment(),
@@ -339,7 +343,7 @@ class Bench:
             megabytes = row.figures.get("mb_per_s", 0.0) * row.figures["seconds"]
             if megabytes:
                 row.figures["cpu_ms_per_mb"] = row.figures["broker_cpu_s"] / megabytes * 1e3
-        if row.mode and row.ok and not self.interrupt.asked:
+        if (row.mode or workload in _ALSO_DESCRIBED) and row.ok and not self.interrupt.asked:
             self._describe(row, target, spec)
         if self.costs and number == 1 and spec.pids and not self.interrupt.asked:
             again = replace(spec, warm_up=0.0, verify=False)

@@ -215,6 +215,7 @@ def add_up(results: Sequence[LoadResult]) -> LoadResult:
         (r.shortest_unacknowledged_ms for r in results if r.shortest_unacknowledged_ms), default=0.0
     )
     total.seconds = max(r.seconds for r in results)
+    total.idle_seconds = min(r.idle_seconds for r in results)
     total.behind_ms = max(r.behind_ms for r in results)
     total.busy_share = max(r.busy_share for r in results)
     total.replication_seconds = max(r.replication_seconds for r in results)

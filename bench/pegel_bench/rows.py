@@ -26,14 +26,15 @@ def to_row(
         "failed": result.failed,
         "lost": result.lost,
         "doubled": result.doubled,
-        "seconds": result.seconds + result.replication_seconds,
+        "seconds": result.seconds_until_replicated,
         "client_cpu_s": result.cpu_seconds,
         "broker_cpu_s": result.broker_cpu_seconds,
     }
     figures |= _rates(result)
     if "acks" in case and result.acknowledged and result.seconds > 0:
-        figures["acknowledged_mb_per_s"] = result.bytes / result.seconds / 1e6
-        figures["acknowledged_records_per_s"] = result.acknowledged / result.seconds
+        seconds = result.seconds - result.reading_seconds
+        figures["acknowledged_mb_per_s"] = result.bytes / seconds / 1e6
+        figures["acknowledged_records_per_s"] = result.acknowledged / seconds
     figures |= {f"{name}_ms": value for name, value in percentiles_ms(histogram).items()}
     if result.unreplicated:
         result.notes.append(
@@ -97,7 +98,7 @@ def to_row(
 
 def _rates(result: LoadResult) -> dict[str, float]:
     """The rates that replication sustains: their clock runs until all replicas have the records."""
-    seconds = result.seconds + result.replication_seconds
+    seconds = result.seconds_until_replicated
     # Without acknowledgements, count what was sent, but never what failed.
     records = result.acknowledged or result.sent - result.failed
     done = records / result.sent if result.sent else 1.0

@@ -37,6 +37,8 @@ def describe_batches(row: Row, batches: memoryview) -> None:
     """Add what these stored batches show to the row. Raises CorruptBatchError."""
     count = records = different = stored_bytes = plain_bytes = 0
     for position, header in iter_batches(batches):
+        if header.is_control:
+            continue
         count += 1
         records += header.record_count
         stored_bytes += header.size

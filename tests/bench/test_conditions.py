@@ -2,7 +2,9 @@
 
 import asyncio
 import io
+from itertools import islice
 from random import Random
+from unittest.mock import Mock
 
 import pytest
 from rich.console import Console
@@ -13,17 +15,20 @@ from pegel.protocol.record_batch import Codec
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel_bench import durability
 from pegel_bench.limits import Limits
+from pegel_bench.load import own_produce
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, ProduceLoad
 from pegel_bench.load.values import Values, json_values
 from pegel_bench.report import files, glance, markdown, page, table
 from pegel_bench.report.conditions import conditions
+from pegel_bench.result import Row
 from pegel_bench.rows import to_row
 from pegel_bench.stored import describe_batches
 from pegel_bench.targets import Target
 from pegel_bench.verdict import judge
 from tests.bench.reports import report
+from tests.bench.running import rows_of
 
 
 def lagging_row(number=1, name="pegel", lag=3.0, **counts):
@@ -60,6 +65,21 @@ def test_json_keeps_its_keys_and_has_the_rate_of_acknowledgements():
     assert figures["mb_per_s"] == figures["replicated_mb_per_s"] == 25
     assert (figures["acknowledged_mb_per_s"], figures["acknowledged_records_per_s"]) == (100, 1000)
     assert [ratio["figure"] for ratio in document["ratios"]] == ["MB/s", "replicated"]
+
+
+@pytest.mark.parametrize(("lag", "rate"), [(0.04, 20), (0.545, 10)])
+def test_replication_lowers_a_fixed_rate_only_if_it_outlasts_the_schedule(lag, rate):
+    result = LoadResult(requests=10, sent=10, acknowledged=10, sent_rate=10 / 0.45)
+    result.replication_seconds = lag
+    result.stop_clock(ProduceLoad(rate=20), answered_after=0.455)
+    row = to_row(result, Target("pegel", "", ""), {"acks": "1"}, "latency", 1)
+    assert row.figures["records_per_s"] == pytest.approx(rate)
+    assert not row.notes
+
+
+def test_the_rate_of_acknowledgements_does_not_wait_for_the_consumers():
+    figures = lagging_row(lag=0.0, reading_seconds=0.5).figures
+    assert (figures["mb_per_s"], figures["acknowledged_mb_per_s"]) == (100, 200)
 
 
 def test_records_that_the_followers_still_lack_do_not_count():
@@ -134,3 +154,41 @@ def test_lines_that_repeat_get_a_note_if_they_are_compressed(tmp_path, lines, co
     values = Values(ProduceLoad(payload_file=str(path), record_bytes=150)).batch(Random(1), 500)
     assert len(set(values)) == lines
     assert any("compresses" in note for note in sampled_row(values, codec).notes) is is_noted
+
+
+def test_a_client_that_forms_its_batches_gets_each_line_before_any_comes_again(tmp_path):
+    path = tmp_path / "events"
+    path.write_bytes(b"\n".join(json_values(Random(1), 300, 120)))
+    values = Values(ProduceLoad(payload_file=str(path), record_bytes=20_000)).endless(Random(1))
+    assert len(set(islice(values, 300))) == 300
+
+
+@pytest.mark.parametrize(
+    ("over", "words"),
+    [
+        ("record-bytes", "Records of 1 and 2 bytes. Replication factor 3, min.insync.replicas=2."),
+        ("replicas", "100 bytes. Replication factor 1 and 2, min.insync.replicas=2 at most."),
+    ],
+)
+def test_a_sweep_names_its_own_values_instead_of_the_defaults(over, words):
+    found = report(*(Row(target="pegel", workload="sweep", case={over: n}) for n in (1, 2)))
+    found.setup |= {"over": over, "record_bytes": 100, "replication": 3, "min.insync.replicas": 2}
+    assert conditions(found).endswith(words)
+
+
+@pytest.mark.ci
+@pytest.mark.process
+def test_transactions_and_reads_name_their_batches_without_counting_markers():
+    written, *read = rows_of(
+        *("transactions", "--brokers=1", "--records=10", "--producers=1", "--partitions=1"),
+        *("--megabytes=1", "--compression=zstd", "--seconds=0.3", "--warm-up=0"),
+    )
+    assert written["figures"]["records_per_batch"] == 10
+    assert [row["compression"] for row in (written, *read)] == ["zstd"] * 3
+
+
+async def test_a_load_that_is_interrupted_in_its_warm_up_has_no_rate():
+    async with FakeCluster(brokers=1) as cluster:
+        load = ProduceLoad(bootstrap=cluster.bootstrap, topic="t")
+        result = await asyncio.to_thread(own_produce.run, load, Mock(stopped=True))
+    assert "mb_per_s" not in to_row(result, Target("pegel", "", ""), {}, "throughput", 1).figures

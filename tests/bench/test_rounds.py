@@ -8,6 +8,7 @@ from pegel_bench import warming
 from pegel_bench.bench import Bench, Watcher
 from pegel_bench.fleet import Interrupt
 from pegel_bench.kafka import KafkaCluster
+from pegel_bench.report.table import ratio_rows
 from pegel_bench.result import Row
 from pegel_bench.rounds import WARM_UP, is_improving
 from pegel_bench.targets import Target
@@ -60,6 +61,20 @@ def test_a_failure_during_the_warm_up_ends_it_and_is_reported(monkeypatch):
     bench = bench_with_kafka(monkeypatch, [COLD], first_warm_up=1)
     measure(bench, ok=False)
     assert bench.report.rows[0].round == WARM_UP
+
+
+def test_a_failed_warm_up_does_not_turn_the_ratios_upside_down(monkeypatch):
+    ratios = []
+    for ok in (True, False):
+        bench = bench_with_kafka(monkeypatch, [WARM], first_warm_up=1)
+        measure(bench, lambda number, name: 100.0 if name == "pegel" else 50.0, ok=ok)
+        ratios.append(ratio_rows(bench.report))
+    assert ratios[0] == ratios[1] != []
+
+
+def test_the_report_has_the_min_insync_replicas_that_the_topics_get(monkeypatch):
+    bench = bench_with_kafka(monkeypatch, topic_config={"min.insync.replicas": "1"})
+    assert bench.report.setup["min.insync.replicas"] == 1
 
 
 def test_a_short_lull_of_the_compilers_is_not_warmth_but_a_light_load_can_be():

@@ -29,7 +29,6 @@ from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.deliveries import GroupReading, missing
 from pegel_bench.load.latencies import Latencies
-from pegel_bench.load.payloads import payloads_in
 from pegel_bench.load.selector import exact_selector
 from pegel_bench.load.spec import SETTLED_WITHIN, EndToEndLoad, LoadResult, reason_of
 from pegel_bench.load.values import Values
@@ -65,11 +64,7 @@ class _Application:
         self._result = LoadResult()
         self._acknowledged, self._consumed, self._behind = Latencies(), Latencies(), Latencies()
         self._rng = random.Random(spec.seed)
-        self._next_value: Callable[[], bytes] = (
-            partial(self._rng.choice, payloads_in(spec.payload_file))
-            if spec.payload_file
-            else Values(spec).endless(self._rng).__next__
-        )
+        self._values = Values(spec).endless(self._rng)
         self._warm_count = int(spec.warm_up * spec.rate) * spec.batch_records
         scheduled = max(1, int(spec.seconds * spec.rate)) * spec.batch_records
         self._count = self._warm_count + (spec.records or scheduled)
@@ -87,7 +82,7 @@ class _Application:
         self._ends: Counter[int] = Counter()  # by partition, if every written record is stored
         self._groups = [GroupReading(0) for _ in range(spec.groups or 1)]
         self._readers: list[asyncio.Task[None]] = []
-        self._cpu = self._broker_cpu = self._last_event = 0.0
+        self._cpu = self._broker_cpu = self._last_answer = self._last_read = 0.0
 
     async def run(self) -> LoadResult:
         spec = self._spec
@@ -161,7 +156,7 @@ class _Application:
                 self._tick(now)
             if self._control.stopped:
                 return
-            value = self._next_value()
+            value = next(self._values)
             room -= len(value) + overhead
             if room < 0:
                 self._result.notes.append(budget.NOTE)
@@ -213,11 +208,11 @@ class _Application:
         self._written[number] = 1
         self._ends[where.partition] = max(self._ends[where.partition] + 1, where.offset + 1)
         if number >= self._warm_count:
-            self._last_event = time.perf_counter()
+            self._last_answer = time.perf_counter()
             self._result.bytes += size
             if self._spec.acks:
                 self._result.acknowledged += 1
-                self._acknowledged.add(self._last_event - self._due[number])
+                self._acknowledged.add(self._last_answer - self._due[number])
 
     def _give_up(self, number: int, reason: str) -> None:
         self._unanswered.remove(number)
@@ -253,7 +248,7 @@ class _Application:
 
     async def _read(self, consumer: pegel.AsyncConsumer, group: GroupReading) -> None:
         async for batch in consumer.batches():
-            now = self._last_event = time.perf_counter()
+            now = self._last_read = time.perf_counter()
             for offset, headers in zip(batch.offsets, batch.headers, strict=True):
                 if not headers or headers[0][0] != _HEADER:
                     continue
@@ -306,7 +301,9 @@ class _Application:
         if not result.sent:
             return
         began = self._due[self._warm_count]
-        result.seconds = max(self._last_event - began, spec.scheduled_seconds(result.requests))
+        result.stop_clock(spec, self._last_answer - began)
+        result.reading_seconds = max(0.0, self._last_read - began - result.seconds)
+        result.seconds += result.reading_seconds
         result.cpu_seconds = time.process_time() - self._cpu
         result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - self._broker_cpu
         share = result.busy_share = result.cpu_seconds / (now - began)

@@ -73,8 +73,7 @@ class _OwnProduce:
         result.cpu_seconds = time.process_time() - cpu
         result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - self._broker_cpu
         if self._measuring:
-            scheduled = spec.scheduled_seconds(result.requests)
-            result.seconds = max(self._last_answer - self._started, scheduled, 1e-9)
+            result.stop_clock(spec, self._last_answer - self._started)
         result.shortest_unacknowledged_ms = self._latencies.close(time.perf_counter())
         result.histogram = self._latencies.encode()
         result.errors, result.interrupted = self._errors, self._control.stopped
@@ -129,6 +128,8 @@ class _OwnProduce:
         spec = self._spec
         if spec.warm_up and not spec.records:
             await self._write_for(spec.warm_up, producers)
+            if self._control.stopped:
+                return
             await self._drain(producers)  # work that is left over must not be measured
         self._begin(time.perf_counter())
         await self._write_for(math.inf if spec.records else spec.seconds, producers)

@@ -424,8 +424,7 @@ class RawProduce:
                 self._selector.unregister(link.socket)
                 link.socket.close()
         if self._measuring:
-            scheduled = spec.scheduled_seconds(result.requests)
-            result.seconds = max(self._last_answer - self._started, scheduled, 1e-9)
+            result.stop_clock(spec, self._last_answer - self._started)
         result.shortest_unacknowledged_ms = self.latencies.close(time.perf_counter())
         result.histogram = self.latencies.encode()
         result.errors = dict(self._errors)

@@ -260,7 +260,9 @@ class LoadResult:
     """The measurements of one worker. ``histogram`` is for ``latencies.merge``, in microseconds.
 
     Attributes:
-        seconds: from the first measured send to the last measured response.
+        seconds: from the first measured send to the last measured response, plus ``idle_seconds``.
+        idle_seconds: at a fixed rate, from that response until the next request would be due.
+        reading_seconds: what Pegel's consumers add to ``seconds`` after the producers are done.
         sent, acknowledged, failed, lost, doubled: records.
         unread: records that did not reach a consumer in time; the log may well have them.
         unreplicated: records that the followers still lacked when the wait for them ended.
@@ -281,6 +283,8 @@ class LoadResult:
     """
 
     seconds: float = 0.0
+    idle_seconds: float = 0.0
+    reading_seconds: float = 0.0
     requests: int = 0
     sent: int = 0
     acknowledged: int = 0
@@ -309,6 +313,17 @@ class LoadResult:
     watched_until: float = 0.0
     # For a probe: (monotonic time of an acknowledgement, how long it took).
     series: list[tuple[float, float]] = field(default_factory=list)
+
+    def stop_clock(self, load: Load, answered_after: float) -> None:
+        """Set the length of the measurement, which includes the pause after the last request."""
+        self.seconds = max(answered_after, load.scheduled_seconds(self.requests), 1e-9)
+        self.idle_seconds = self.seconds - answered_after
+        self.sent_rate = min(self.sent_rate, load.rate)
+
+    @property
+    def seconds_until_replicated(self) -> float:
+        """The clock of all rates. Replication during the last pause takes no extra time."""
+        return self.seconds + max(0.0, self.replication_seconds - self.idle_seconds)
 
     def to_json(self) -> dict[str, Any]:
         return asdict(self)

@@ -53,7 +53,7 @@ class Values:
 
     def endless(self, rng: random.Random) -> Iterator[bytes]:
         """Values for a client that forms its own batches."""
-        return chain.from_iterable(self.endless_batches(rng, 1))
+        return self._lines or chain.from_iterable(self.endless_batches(rng, 1))
 
     def endless_batches(self, rng: random.Random, records: int) -> Iterator[list[bytes]]:
         """Batches for a client, drawn in advance so that drawing them is not measured."""

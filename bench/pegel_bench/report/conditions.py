@@ -24,7 +24,8 @@ def _records(report: Report) -> Iterator[str]:
     setup = report.setup
     if "record_bytes" in setup:
         varies = setup.get("payload_file") or setup.get("payload") == "json"
-        yield f"records of {listed(setup['record_bytes'])} bytes{' on average' * bool(varies)}"
+        sizes = _swept(report, "record-bytes") or setup["record_bytes"]
+        yield f"records of {listed(sizes)} bytes{' on average' * bool(varies)}"
     sampled = [row for row in report.rows if row.compression]
     # The default run also measures latency, with single records.
     rows = [row for row in sampled if row.workload == "throughput"] or sampled
@@ -43,6 +44,11 @@ def _records(report: Report) -> Iterator[str]:
         yield "not compressed"
 
 
+def _swept(report: Report, over: str) -> list[int]:
+    """The values with which ``sweep --over`` has replaced an option."""
+    return sorted({row.case[over] for row in report.rows if over == report.setup.get("over")})
+
+
 def _span(rows: Sequence[Row], figure: str, shown: Callable[[float], str]) -> str:
     """The lowest and the highest median among the cases; one number if they look the same."""
     medians = [
@@ -56,10 +62,12 @@ def _span(rows: Sequence[Row], figure: str, shown: Callable[[float], str]) -> st
 
 def _cluster(report: Report) -> Iterator[str]:
     setup = report.setup
+    factors = _swept(report, "replicas")
     if "replication" in setup:
-        yield f"replication factor {setup['replication']}"
-    if "min.insync.replicas" in setup:
-        yield f"min.insync.replicas={setup['min.insync.replicas']}"
+        yield f"replication factor {listed(factors or setup['replication'])}"
+    if min_insync := setup.get("min.insync.replicas"):
+        is_lowered = any(factor < min_insync for factor in factors)
+        yield f"min.insync.replicas={min_insync}{' at most' * is_lowered}"
     if setup.get("delay_ms") is not None:
         yield f"proxies add {setup['delay_ms']:g} ms each way between the brokers"
     syncs = {name: target["syncs"] for name, target in report.targets.items() if "syncs" in target}

@@ -70,7 +70,7 @@ def ratio_rows(
     """[workload, case, figure, ratio, spread, verdict] of the first target against each other."""
     lines = []
     for (workload, label), by_target in grouped(report.rows).items():
-        names = list(by_target)
+        names = [name for name in report.targets if name in by_target]
         for other in names[1:]:
             headline = [figure_of(workload, name) for name in HEADLINE[workload]]
             for figure in (*headline[:1], *more_figures(workload), *headline[1:]):
