@@ -76,7 +76,7 @@ async def left_out(
 
 
 def spelt(partitions: Sequence[TopicPartition]) -> str:
-    """``orders:0,3 refunds:1``, as accepted by --topic; only the first if there are many."""
+    """``orders:0,3 refunds:1``, as accepted by --topic. A long list is cut short."""
     by_topic: dict[str, list[str]] = {}
     for topic, partition in sorted(partitions):
         by_topic.setdefault(topic, []).append(str(partition))

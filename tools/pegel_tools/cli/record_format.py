@@ -51,7 +51,7 @@ _PLACEHOLDERS = (*_OF_VALUE, *_OF_KEY, *_OF_RECORD)
 
 
 class RecordFormat:
-    """Prints exactly what its text says, and adds no line end. Raises ValueError."""
+    """Fills the placeholders of a format string, and adds no line end. Raises ValueError."""
 
     def __init__(self, text: str) -> None:
         self._parts = [_parse(token) for token in _TOKEN.split(text) if token]

@@ -146,7 +146,7 @@ class RecordCopier:
         if following is not None and following.asked is None:
             self._followed.dirty[key] = None
             if not self._has_untold_stores:
-                # The other logs of the same round of syncs go into the same request.
+                # Wait one turn, so that one fetch reports all logs that were synced together.
                 self._has_untold_stores = True
                 self._loop.call_soon(self._tell_stored)
         self.wake()
