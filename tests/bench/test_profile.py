@@ -12,11 +12,12 @@ import pytest
 from rich.console import Console
 
 from pegel_bench.load.spec import ProduceLoad
+from pegel_bench.profiles import LOOP, OTHER, Profile, part_of
 from pegel_bench.report.flames import flames
 from pegel_bench.report.profile import write_flames, write_table
 from pegel_bench.sampled import Sampler
 from pegel_bench.workloads.bare import bare
-from pegel_bench.workloads.profile import LOOP, OTHER, Profile, part_of, profile, read_stacks
+from pegel_bench.workloads.profile import profile, read_stacks
 
 
 @pytest.fixture

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from rich.console import Console
 
+from pegel_bench.profiles import Profile
 from pegel_bench.report.flames import flames
-from pegel_bench.workloads.profile import Profile
 from pegel_tools.cli.tables import show_table
 
 

@@ -7,7 +7,7 @@ import signal
 import time
 from collections import Counter
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 
 import pegel
@@ -18,6 +18,7 @@ from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.load.values import Values
 from pegel_bench.load.wire import prepare
 from pegel_bench.processes import total_cpu_seconds
+from pegel_bench.profiles import Profile
 from pegel_bench.sampled import FILE, THREADS
 from pegel_bench.workloads.bare import bare
 from pegel_bench.workloads.throughput import ACKS
@@ -29,55 +30,12 @@ _REMOVED_AFTER = {"file.delete.delay.ms": "100"}
 _REMOVAL_WAIT = 1.0
 _TELL_TIMEOUT = 30.0
 Stacks = Counter[tuple[str, ...]]
-# Directories of the source, or functions in them, and what they do.
-PARTS = {
-    "protocol/framing.py:write": "sending",
-    "protocol": "requests, answers",
-    "network": "connections",
-    "handlers": "handlers",
-    "record": "records",
-    "log": "the log",
-    "replication": "replicas",
-    THREADS: "threads: files",
-}
-LOOP, OTHER = "event loop", "all else"
 
 
 class SampledCluster(LocalCluster):
     """Its nodes count their stacks after they have been restarted."""
 
     _node_module = "pegel_bench.sampled"
-
-
-@dataclass(frozen=True, slots=True)
-class Profile:
-    """For one acks mode and one role: microseconds per request, by stack.
-
-    ``least``: the minimum to move and store the same bytes, see ``bare``.
-    """
-
-    acks: str
-    role: str
-    stacks: dict[tuple[str, ...], float]
-    least: float = 0.0
-
-    def parts(self) -> dict[str, float]:
-        """By type of work, the most expensive first."""
-        found: Counter[str] = Counter()
-        for stack, cost in self.stacks.items():
-            found[part_of(stack)] += cost  # type: ignore[assignment]
-        return dict(found.most_common())
-
-
-def part_of(stack: Sequence[str]) -> str:
-    """The work that a stack belongs to: decided by the innermost function that has a part."""
-    if not stack:
-        return LOOP
-    for name in reversed(stack):
-        part = PARTS.get(name) or PARTS.get(name.partition("/")[0])
-        if part is not None:
-            return part
-    return OTHER
 
 
 def profile(acks: Sequence[str], load: ProduceLoad, say: Callable[[str], None]) -> list[Profile]:
