@@ -61,7 +61,7 @@ def test_the_published_tables_and_the_plot_are_those_of_the_result_file():
 
 
 def test_the_pages_include_every_table():
-    readme, page = (path.read_text(encoding="utf-8") for path in publish.PAGES[:2])
+    readme, page = (path.read_text(encoding="utf-8") for path in publish.PAGES)
     assert "<!-- figures: summary -->" in readme
     assert "<!-- figures: rebuild -->" in page
     assert [name for name in (*TABLES, "run") if f"<!-- figures: {name} -->" not in page] == []

@@ -8,11 +8,7 @@ from dev.measure.figures.plot import plot
 from dev.measure.figures.result import ROOT, Result
 from dev.measure.figures.tables import fill
 
-PAGES = (
-    ROOT / "README.md",
-    ROOT / "docs" / "reference" / "performance.md",
-    ROOT / "docs" / "operations" / "deployment.md",
-)
+PAGES = (ROOT / "README.md", ROOT / "docs" / "reference" / "performance.md")
 PLOT = ROOT / "docs" / "images" / "ack-modes.svg"
 
 
