@@ -182,3 +182,60 @@ async def test_exactly_the_records_are_written_with_their_keys(load):
     assert row_of(out)["verified"]
     keys = [key for _, batch in stored(cluster) for key in batch.keys]
     assert (len(keys), set(keys)) == (103, {b"0", b"1", b"2", b"3"})
+
+
+def test_a_line_of_kafkas_tool_gets_advice_for_all_its_options(planned):
+    found = planned("throughput --topic t --throughput=-1 --producer-props acks=1 linger.ms=5")
+    assert found.code == 2
+    for advice in ("--topic leave it out", "--throughput write --rate", "ms write --linger-ms"):
+        assert advice in found.output
+
+
+@pytest.mark.parametrize("line", ["consume --throughput 5", "--detials --client-set acks=1"])
+def test_advice_for_kafkas_options_is_given_only_where_it_helps(planned, line):
+    output = planned(line).output
+    assert "No such option" in output
+    assert "Kafka" not in output
+
+
+def test_times_and_sizes_may_have_units(planned):
+    (load,) = planned(
+        "throughput --seconds 2m --warm-up 500ms --linger-ms 5ms --batch-bytes 16KiB"
+    ).loads
+    assert (load.seconds, load.warm_up, load.linger_ms, load.batch_bytes) == (120, 0.5, 5, 16384)
+
+
+@pytest.mark.parametrize(
+    ("option", "message"),
+    [
+        ("--seconds 5ms", "not in the range"),
+        ("--seconds long", "not a duration"),
+        ("--batch-bytes 16.384", "not a whole number"),
+        ("--batch-bytes big", "not a size"),
+        ("--records 1,000", "not a whole number"),
+    ],
+)
+def test_a_wrong_number_is_refused_in_plain_words(planned, option, message):
+    assert message in planned(f"throughput {option}").output
+
+
+def test_a_wrong_setting_is_blamed_on_its_file_unless_an_option_overrides_it(planned, tmp_path):
+    path = tmp_path / "producer.properties"
+    path.write_text("batch.size=big\n")
+    line = f"throughput --producer-config {path}"
+    assert f"{path}: batch.size: 'big' is not a size" in planned(line).output
+    assert planned(f"{line} --batch-bytes 900").loads[0].batch_bytes == 900
+    assert planned(f"{line} --batch-records 5").loads[0].batch_records == 5
+
+
+@pytest.mark.parametrize(
+    ("line", "hint", "remedy"),
+    [
+        ("end-to-end --records 9", "backlog", "--rate 5"),
+        ("acks --delay-ms 20", "small batches", "--batch-bytes 1MB"),
+        ("latency --delay-ms 20 --compare kafka", "queue up in Kafka", "--client pegel"),
+    ],
+)
+def test_a_load_that_is_easily_misread_says_so(planned, line, hint, remedy):
+    assert hint in planned(line).about
+    assert hint not in planned(f"{line} {remedy}").about

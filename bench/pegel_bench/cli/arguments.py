@@ -9,6 +9,7 @@ from typing import Any, ClassVar, TypeVar, dataclass_transform
 
 import click
 
+from pegel_bench.cli.kafka_options import advice_for
 from pegel_tools.cli.group import ConnectionOption
 
 
@@ -77,11 +78,23 @@ def flag_of(name: str) -> str:
 
 
 class _Command(click.Command):
-    """Divides the many options of its help into sections."""
+    """Divides the many options of its help into sections, and recognizes Kafka's options."""
 
     def __init__(self, *args: Any, headings: dict[str, str], **attributes: Any) -> None:
         super().__init__(*args, **attributes)
         self._headings = headings
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        words = list(args)  # Click removes those that it has parsed
+        try:
+            return super().parse_args(ctx, args)
+        except click.NoSuchOption as error:
+            advice = advice_for(words, {flag for each in self.params for flag in each.opts})
+            if error.option_name not in advice:
+                raise
+            lines = [f"No such option {error.option_name!r}. Instead of Kafka's options:"]
+            lines += [f"  {name:<20}{text}" for name, text in advice.items()]
+            raise click.UsageError("\n".join(lines), ctx) from None
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         sections: dict[str, list[tuple[str, str]]] = {}

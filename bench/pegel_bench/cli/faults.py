@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 import click
 
 from pegel_bench.cli.arguments import command, option
 from pegel_bench.cli.running import run
 from pegel_bench.cli.shared import Delayed, OneSize
+from pegel_bench.cli.units import Seconds
 from pegel_bench.options import (
     ACKS,
     DRIVERS,
@@ -19,10 +19,7 @@ from pegel_bench.options import (
     choices,
     numbers,
 )
-from pegel_tools.cli.value_types import Number
-
-if TYPE_CHECKING:
-    pass
+from pegel_tools.cli.value_types import Number, WholeNumber
 
 
 class _Failover(Delayed):
@@ -41,8 +38,8 @@ class _Failover(Delayed):
     drivers: str | None = option(
         "--client",
         metavar="raw,pegel,librdkafka",
-        help="Clients that measure: raw (asks every node), pegel, librdkafka.  "
-        "[default: all that are installed]",
+        help="Clients that measure: raw (asks every node; its rows say prober), pegel, "
+        "librdkafka.  [default: all that are installed]",
     )
     acks: str = option(
         default="all",
@@ -53,7 +50,9 @@ class _Failover(Delayed):
         type=Number(1, 1000), default=100.0, help="Records per second of each client."
     )
     seconds: float = option(
-        type=Number(min=3.0), default=7.0, help="Length of each run; at least 20 with Apache Kafka."
+        type=Seconds(min=3.0),
+        default=7.0,
+        help="Length of each run; at least 20 with Apache Kafka.",
     )
     picture_file: str | None = option(
         "--picture",
@@ -112,7 +111,7 @@ class _Pressure(OneSize):
         help="Directory for their files.  [default: next to the data of the brokers started here]",
     )
     rate: float = option(type=Number(min=0.1), default=100.0, help="Requests per second.")
-    partitions: int = option(type=click.IntRange(min=1), default=3)
+    partitions: int = option(type=WholeNumber(min=1), default=3)
 
 
 @command(_Pressure, seconds=15.0)
@@ -142,7 +141,7 @@ class _Impaired(OneSize):
         "stopped for 0.4 s of every 0.5 s, from 5 s before the measurement on.",
     )
     rate: float = option(type=Number(min=0.1), default=100.0, help="Requests per second.")
-    partitions: int = option(type=click.IntRange(min=1), default=3)
+    partitions: int = option(type=WholeNumber(min=1), default=3)
 
 
 @command(_Impaired, seconds=10.0)

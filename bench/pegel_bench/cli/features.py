@@ -10,13 +10,14 @@ import click
 from pegel_bench.cli.arguments import command, option
 from pegel_bench.cli.running import run
 from pegel_bench.cli.shared import OneSize, Shared
+from pegel_bench.cli.units import Seconds
 from pegel_bench.options import (
     check_drivers,
     choices,
     given,
     numbers,
 )
-from pegel_tools.cli.value_types import Number
+from pegel_tools.cli.value_types import Number, WholeNumber
 
 if TYPE_CHECKING:
     from pegel_bench.bench import Bench
@@ -27,7 +28,7 @@ class _Transactions(OneSize):
     producers: str = option(
         default="1,100", help="Producers that write at the same time, each with its own id."
     )
-    partitions: int = option(type=click.IntRange(min=1), default=3)
+    partitions: int = option(type=WholeNumber(min=1), default=3)
     megabytes: float = option(
         type=Number(min=0),
         default=50.0,
@@ -70,19 +71,21 @@ class _Rebalance(Shared):
         "--protocol", default="classic,consumer", help="Group protocol of the members."
     )
     members: int = option(
-        type=click.IntRange(min=1),
+        type=WholeNumber(min=1),
         default=100,
         help="Size of the group before the new member joins.",
     )
-    partitions: int = option(type=click.IntRange(min=1), default=1000)
+    partitions: int = option(type=WholeNumber(min=1), default=1000)
     rate: float = option(
         type=Number(min=1), default=500.0, help="Records per second, to all partitions in turn."
     )
     seconds: float = option(
-        type=Number(min=0.5), default=5.0, help="Time before the new member joins, for comparison."
+        type=Seconds(min=0.5), default=5.0, help="Time before the new member joins, for comparison."
     )
     warm_up: float = option(
-        type=Number(min=0.0), default=3.0, help="Seconds of the same load before that, not counted."
+        type=Seconds(min=0.0),
+        default=3.0,
+        help="Seconds of the same load before that, not counted.",
     )
 
 
@@ -120,7 +123,7 @@ class _Queue(OneSize):
         default="1000", metavar="N,…", help="Workers in the group, at most 1,000."
     )
     jobs: int = option(
-        type=click.IntRange(min=1000),
+        type=WholeNumber(min=1000),
         default=50_000,
         help="Jobs to write first, each a record of its own; a measurement ends early when "
         "all are done.",
@@ -157,12 +160,12 @@ class _Clients(Shared):
         help="Ways to write or read records.",
     )
     stored_bytes: int = option(
-        type=click.IntRange(1, 1_000_000),
+        type=WholeNumber(1, 1_000_000),
         default=500_000,
         help="Size of the batches in which the records to read were written.",
     )
     records: int = option(
-        type=click.IntRange(min=20_000),
+        type=WholeNumber(min=20_000),
         default=500_000,
         help="Records per measurement; 1/200 of that if each one is waited for.",
     )

@@ -8,21 +8,16 @@ from typing import Any
 import click
 
 from pegel_bench.cli.arguments import option
+from pegel_bench.cli.kafka_options import PRODUCER_SETTINGS
 from pegel_bench.cli.shared import RECORD_BYTES, ClientChoice, Delayed, Generated, Shared
+from pegel_bench.cli.units import Bytes
 from pegel_bench.options import Amount, ListOf, numbers
 from pegel_tools.cli.command_config import ProducerConfig
-from pegel_tools.cli.value_types import Number
+from pegel_tools.cli.value_types import Number, WholeNumber
 
 # A search takes about ten steps for each mode, so they are shorter than other measurements.
 STEP_SECONDS, STEP_WARM_UP = 2.0, 0.5
 UNLIMITED = 0.0
-# The settings of Kafka's producer, and the options that they stand for.
-_PRODUCER_SETTINGS = {
-    "acks": "acks",
-    "batch.size": "batch_bytes",
-    "compression.type": "compression",
-    "linger.ms": "linger_ms",
-}
 
 
 class _Rate(Number):
@@ -47,20 +42,20 @@ class _Records(Shared, heading="Records and batches"):
         help="Each value is a random line of this file.",
     )
     keys: int = option(
-        type=click.IntRange(0, 10**18),
+        type=WholeNumber(0, 10**18),
         default=0,
         help="Number of different keys, chosen at random; 0: none.",
     )
     batch_bytes: int | None = option(
-        type=click.IntRange(min=1),
+        type=Bytes(min=1),
         help="Size of each batch. At a fixed rate, Pegel's client takes this as the limit, and "
         "sends what has arrived within --linger-ms.",
     )
     batch_records: int | None = option(
-        type=click.IntRange(min=1), help="Records that are sent together, instead of --batch-bytes."
+        type=WholeNumber(min=1), help="Records that are sent together, instead of --batch-bytes."
     )
     linger_ms: float = option(
-        type=Number(0, 10_000),
+        type=Amount("ms", min=0, max=10_000),
         default=0.0,
         metavar="MS",
         help="How long a producer waits to fill a batch; librdkafka's default is 5.",
@@ -69,30 +64,31 @@ class _Records(Shared, heading="Records and batches"):
 
 class _Clients(ClientChoice, heading="Clients"):
     producers: int = option(
-        type=click.IntRange(1, 1000), default=1, help="Producers, each with its own connections."
+        type=WholeNumber(1, 1000), default=1, help="Producers, each with its own connections."
     )
     connections: int = option(
-        type=click.IntRange(1, 10_000),
+        type=WholeNumber(1, 10_000),
         default=1,
         help="Connections to each leader. Pegel's client has one, and multiplies --in-flight.",
     )
     in_flight: int | None = option(
-        type=click.IntRange(1, 1000), help="Requests in flight per connection, if pipelined."
+        type=WholeNumber(1, 1000), help="Requests in flight per connection, if pipelined."
     )
     groups: int = option(
-        type=click.IntRange(0, 1000),
+        type=WholeNumber(0, 1000),
         default=0,
         help="Consumer groups, which all read and commit every record.",
     )
-    members: int = option(type=click.IntRange(1, 1000), default=1, help="Consumers in each group.")
+    members: int = option(type=WholeNumber(1, 1000), default=1, help="Consumers in each group.")
 
     @classmethod
     def add_untyped(cls, function: Callable[..., None]) -> Callable[..., None]:
         return click.option(
             "--producer-config",
             cls=ProducerConfig,
-            options=_PRODUCER_SETTINGS,
-            help=f"Like --command-config, and also takes {', '.join(_PRODUCER_SETTINGS)} from the "
+            options=PRODUCER_SETTINGS,
+            alternatives={"batch_bytes": "batch_records"},
+            help=f"Like --command-config, and also takes {', '.join(PRODUCER_SETTINGS)} from the "
             "file, which need not name a cluster.",
         )(super().add_untyped(function))
 
@@ -134,11 +130,11 @@ class LoadOptions(Generated, _Records, _Clients, _Limits, Delayed):
         default="open",
         metavar="MODE,…",
         help="open: send at --rate, whatever happens. one: send the next request after the "
-        "response. pipelined: keep --in-flight requests in flight.",
+        "response, to one partition. pipelined: keep --in-flight requests in flight.",
     )
     details: bool = option(is_flag=True, help="Always print tables with all figures, not bars.")
     records: int | None = option(
-        type=click.IntRange(min=1),
+        type=WholeNumber(min=1),
         help="End after this many records, instead of --seconds. Only a fixed rate then has a "
         "warm-up.",
     )

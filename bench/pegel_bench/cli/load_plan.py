@@ -19,6 +19,7 @@ Preset = Literal["acks", "throughput", "latency", "end-to-end"]
 
 _NOT_RAW = ("records", "producers", "keys", "groups", "linger_ms")
 _NOT_LIBRDKAFKA = ("producers", "keys", "groups")
+_BYTES_IN_FLIGHT = ("batch_bytes", "batch_records", "in_flight", "connections")
 _ALTERNATIVES = (
     ("payload", "payload_file"),
     ("payload_file", "record_bytes"),
@@ -64,6 +65,8 @@ class LoadPlan:
         self._check_modes()
         self._check_effects()
         self._check_counts()
+        if options.delay_ms and "all" in self.acks:
+            self.about += self._effects_of_delay()
         has_bars = options.find_rate or (preset == "acks" and self.modes == ["open"])
         options.at_a_glance = has_bars and not options.details
 
@@ -90,6 +93,9 @@ class LoadPlan:
         if not given("modes"):
             if self.preset == "end-to-end" and options.records and not given("rate"):
                 options.rate = [UNLIMITED]
+                self.about.append(
+                    "without --rate, --records are sent at once, so latencies include the backlog"
+                )
             rates = options.rate or [UNLIMITED]
             if UNLIMITED in rates:
                 options.modes = "open,pipelined" if any(rates) else "pipelined"
@@ -163,6 +169,13 @@ class LoadPlan:
             yield "--acks 0"
         if self.preset == "throughput" and self.rates and not self.options.find_rate:
             yield "--rate"
+
+    def _effects_of_delay(self) -> Iterator[str]:
+        """Yield the limits of this load that a user could take for limits of the cluster."""
+        if self.has_two_loads and not any(map(given, _BYTES_IN_FLIGHT)):
+            yield "with a delay, small batches limit acks=all: also try --batch-bytes 1MB"
+        if "kafka" in self.options.compare and "raw" in self.clients and "open" in self.modes:
+            yield "with a delay, raw requests queue up in Kafka: --client pegel compares fairly"
 
     # -- checking
 

@@ -5,18 +5,17 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-import click
-
 from pegel_bench.cli.arguments import command, option
 from pegel_bench.cli.load_options import LoadOptions
 from pegel_bench.cli.running import run
 from pegel_bench.cli.shared import ClientChoice, OneSize
+from pegel_bench.cli.units import Bytes
 from pegel_bench.options import (
     check_drivers,
     check_processes,
     given,
 )
-from pegel_tools.cli.value_types import Number
+from pegel_tools.cli.value_types import Number, WholeNumber
 
 if TYPE_CHECKING:
     from pegel_bench.bench import Bench
@@ -104,14 +103,14 @@ def end_to_end(options: LoadOptions) -> None:
 
 
 class _Consume(OneSize, ClientChoice):
-    partitions: int = option(type=click.IntRange(min=1), default=3)
+    partitions: int = option(type=WholeNumber(min=1), default=3)
     megabytes: float = option(
         type=Number(min=1),
         default=300.0,
         help="Amount of data that is written first, and then read repeatedly.",
     )
     fetch_bytes: int = option(
-        type=click.IntRange(min=1024),
+        type=Bytes(min=1024),
         default=1024 * 1024,
         help="Maximum bytes per partition in a fetch.",
     )

@@ -10,6 +10,7 @@ import click
 from pegel_bench.cli.arguments import command, option
 from pegel_bench.cli.running import run
 from pegel_bench.cli.shared import OneSize, Shared
+from pegel_bench.cli.units import Seconds
 from pegel_bench.options import (
     ACKS,
     check_processes,
@@ -39,7 +40,7 @@ class _Footprint(Shared):
         help="Numbers of idle transactional ids, such as 1000,10000. [default: none]",
     )
     seconds: float = option(
-        type=Number(min=0.5), default=5.0, help="Time over which idle CPU is measured."
+        type=Seconds(min=0.5), default=5.0, help="Time over which idle CPU is measured."
     )
 
 
@@ -81,10 +82,12 @@ class _Crowd(Shared):
         help="Records per second of each producer; commits, and heartbeats, of each group.",
     )
     seconds: float = option(
-        type=Number(min=0.5), default=10.0, help="Time over which clients and groups are measured."
+        type=Seconds(min=0.5), default=10.0, help="Time over which clients and groups are measured."
     )
     warm_up: float = option(
-        type=Number(min=0.0), default=3.0, help="Seconds of the same load before that, not counted."
+        type=Seconds(min=0.0),
+        default=3.0,
+        help="Seconds of the same load before that, not counted.",
     )
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from pegel_bench.cli.arguments import Options, option
+from pegel_bench.cli.units import Seconds
 from pegel_bench.options import (
     DRIVERS,
     METRICS_PORT,
@@ -61,16 +62,16 @@ class _Clusters(Options, heading="Clusters"):
         "which needs java and mvn. May be repeated.",
     )
     brokers: int = option(
-        type=click.IntRange(1, 99),
+        type=WholeNumber(1, 99),
         default=3,
         help="Number of brokers of each cluster started here.",
     )
     replication: int | None = option(
-        type=click.IntRange(1, 99),
+        type=WholeNumber(1, 99),
         help="Replicas per partition.  [default: 3, or the number of brokers if less]",
     )
     min_insync: int | None = option(
-        type=click.IntRange(1, 99),
+        type=WholeNumber(1, 99),
         help="min.insync.replicas of the topics.  [default: 2, or 1 with one replica]",
     )
     sync: bool = option(
@@ -100,7 +101,7 @@ class _Clusters(Options, heading="Clusters"):
 
 class _Results(Options, heading="Results"):
     rounds: int | None = option(
-        type=click.IntRange(1, 1000), help="Number of rounds.  [default: 1; 3 with --compare]"
+        type=WholeNumber(1, 1000), help="Number of rounds.  [default: 1; 3 with --compare]"
     )
     seed: int = option(type=int, default=0, help="Seed of record values.")
     as_json: bool = option("--json", is_flag=True, help="Print one JSON document, not a table.")
@@ -116,7 +117,7 @@ class _Results(Options, heading="Results"):
         "--html", type=OutputFile(), metavar="FILE", help="Write a page with plots."
     )
     prometheus: int | None = option(
-        type=click.IntRange(0, 65535),
+        type=WholeNumber(0, 65535),
         metavar="PORT",
         help="Serve the benchmark's metrics on this port while it runs (0 picks one).  "
         f"[default: {METRICS_PORT}, if it is free]",
@@ -183,20 +184,20 @@ class Delayed(Shared, heading="Clusters"):
 class Generated(Shared):
     """For commands that generate records for some time."""
 
-    seconds: float = option(type=Number(min=0.1), default=3.0, help="Length of each measurement.")
+    seconds: float = option(type=Seconds(min=0.1), default=3.0, help="Length of each measurement.")
     warm_up: float = option(
-        type=Number(min=0.0),
+        type=Seconds(min=0.0),
         default=1.0,
         help="Seconds of load before each measurement, not counted.",
     )
     first_warm_up: float | None = option(
-        type=Number(min=0.0),
+        type=Seconds(min=0.0),
         help="Seconds of load before the first measurement of each cluster "
         "(Apache Kafka's JVMs go on until they stop compiling).  "
         "[default: 0; 8 with --compare]",
     )
     processes: int = option(
-        type=click.IntRange(1, 64),
+        type=WholeNumber(1, 64),
         default=1,
         help="Number of processes that generate load, if one core is not enough.",
     )

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import signal
-from typing import TYPE_CHECKING
 
 import click
 
 from pegel_bench.cli.arguments import command, option
 from pegel_bench.cli.running import run
 from pegel_bench.cli.shared import Shared
+from pegel_bench.cli.units import Seconds
 from pegel_bench.options import (
     ACKS,
     OutputFile,
@@ -17,10 +17,7 @@ from pegel_bench.options import (
     choices,
     write_results,
 )
-from pegel_tools.cli.value_types import Number
-
-if TYPE_CHECKING:
-    pass
+from pegel_tools.cli.value_types import Number, WholeNumber
 
 
 class _Baseline(Shared):
@@ -28,14 +25,14 @@ class _Baseline(Shared):
         metavar="NAME,…", help="Measure only these rows; --list shows their names."
     )
     listed: bool = option("--list", is_flag=True, help="List the measurements and their goals.")
-    seconds: float = option(type=Number(min=0.5), default=3.0, help="Length of each measurement.")
+    seconds: float = option(type=Seconds(min=0.5), default=3.0, help="Length of each measurement.")
     warm_up: float = option(
-        type=Number(min=0.0),
+        type=Seconds(min=0.0),
         default=1.0,
         help="Seconds of load before each measurement, not counted.",
     )
     first_warm_up: float | None = option(
-        type=Number(min=0.0),
+        type=Seconds(min=0.0),
         help="Seconds of load before the first measurement of each cluster (Apache "
         "Kafka's JVMs go on until they stop compiling).  [default: 0; 8 with --compare]",
     )
@@ -91,21 +88,21 @@ def baseline(options: _Baseline) -> None:
 @click.option("--acks", default="1,all", show_default=True, help="Values of acks to measure.")
 @click.option(
     "--in-flight",
-    type=click.IntRange(1, 1000),
+    type=WholeNumber(1, 1000),
     default=1,
     show_default=True,
     help="Requests in flight.",
 )
 @click.option(
     "--record-bytes",
-    type=click.IntRange(min=1),
+    type=WholeNumber(min=1),
     default=100,
     show_default=True,
     help="Size of each record.",
 )
 @click.option(
     "--batch-bytes",
-    type=click.IntRange(min=1),
+    type=WholeNumber(min=1),
     default=1,
     show_default="one record",
     help="Size of each request, in whole records.",

@@ -58,18 +58,37 @@ class _CommandConfig(ConnectionOption):
 
 
 class ProducerConfig(_CommandConfig):
-    """A file that also has a producer's settings; ``options`` names the option for each of them."""
+    """A file that also has a producer's settings.
 
-    def __init__(self, *args: Any, options: Mapping[str, str], **attributes: Any) -> None:
+    Args:
+        options: the option for each of these settings.
+        alternatives: for some of those options, another one that also overrides the file.
+    """
+
+    def __init__(
+        self,
+        *args: Any,
+        options: Mapping[str, str],
+        alternatives: Mapping[str, str],
+        **attributes: Any,
+    ) -> None:
         super().__init__(*args, **attributes)
-        self._options = options
+        self._options, self._alternatives = options, alternatives
 
     def _apply(
         self, ctx: click.Context, opts: dict[str, Any], path: str, found: ClientProperties
     ) -> None:
         for setting, name in self._options.items():
-            if setting in found.unused:
-                opts.setdefault(name, found.unused.pop(setting).strip())
+            value = found.unused.pop(setting, None)
+            if value is None or name in opts or self._alternatives.get(name) in opts:
+                continue
+            opts[name] = value.strip()
+            # Click would blame a wrong value on an option that the user has not typed.
+            option = next(each for each in ctx.command.params if each.name == name)
+            try:
+                option.type.convert(opts[name], option, ctx)
+            except click.BadParameter as error:
+                raise click.BadParameter(f"{path}: {setting}: {error.message}", ctx, self) from None
         if found.bootstrap or found.login or found.tls:
             if "command_config" in opts:
                 problem = f"{path} also says how to connect: leave --command-config out"

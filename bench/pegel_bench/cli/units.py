@@ -1,0 +1,35 @@
+"""Types for options whose numbers may have a unit."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from pegel.runtime.parsing.sizes import parse_size
+from pegel.runtime.parsing.times import parse_duration
+from pegel_tools.cli.value_types import Number, Typed, WholeNumber
+
+
+class Seconds(Number):
+    """``0.5``, ``500ms`` or ``2m``."""
+
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> float:
+        try:
+            float(value)
+        except ValueError:
+            value = Typed("seconds", parse_duration).convert(value, param, ctx)
+        return super().convert(value, param, ctx)
+
+
+class Bytes(WholeNumber):
+    """``16384``, ``16KiB`` or ``1MB``."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
+        try:
+            float(value)  # without a unit, 16.384 must not become 16 bytes
+        except ValueError:
+            value = Typed("size", parse_size).convert(value, param, ctx)
+        return super().convert(value, param, ctx)
