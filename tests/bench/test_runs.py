@@ -401,12 +401,12 @@ async def test_two_targets_alternate_and_the_files_contain_every_round(tmp_path:
     assert order == [
         ("target", "0", 1),
         ("other", "0", 1),
-        ("other", "0", 2),
-        ("target", "0", 2),
         ("target", "1", 1),
         ("other", "1", 1),
         ("other", "1", 2),
         ("target", "1", 2),
+        ("other", "0", 2),
+        ("target", "0", 2),
     ]
     assert all(row["verified"] and row["ok"] for row in document["rows"])
     assert all(row["figures"]["mb_per_s"] > 0 for row in document["rows"])
@@ -419,10 +419,10 @@ async def test_two_targets_alternate_and_the_files_contain_every_round(tmp_path:
     }
     with (tmp_path / "a.csv").open() as file:
         lines = list(csv.DictReader(file))
-    assert [line["round"] for line in lines] == ["1", "1", "2", "2"] * 2
+    assert [line["round"] for line in lines] == ["1"] * 4 + ["2"] * 4
     told = [(x["made_by"], x["replication"], x["min_insync_replicas"]) for x in lines]
     assert set(told) == {("raw", "1", "1")}
-    assert all("no sync" in line["durability"] for line in lines)
+    assert all("does not require a sync" in line["durability"] for line in lines)
     assert all(line["version"].startswith("Kafka protocol, ") for line in lines)
     assert {(x["system"], x["python"]) for x in lines} == {
         (document["environment"]["system"], platform.python_version())
