@@ -196,12 +196,7 @@ def _start(home: ClusterHome, wanted: ClusterSpec) -> socket.socket:
         arguments += [f"{key}={value}" for key, value in wanted.settings.items()]
         with (home.data / "keeper.log").open("w") as log:
             subprocess.run(
-                [
-                    sys.executable,
-                    "-m",
-                    "pegel.testing.suite.shared_cluster.cluster_server",
-                    *arguments,
-                ],
+                [sys.executable, "-m", "pegel.testing.suite.cluster_server", *arguments],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
