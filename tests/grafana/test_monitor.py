@@ -136,6 +136,36 @@ def test_the_exporter_gets_the_client_properties(tmp_path, monkeypatch):
     assert words[-2:] == ["--command-config", str(file)]
 
 
+def test_the_exporter_cannot_get_its_properties_from_a_pipe():
+    reading, writing = os.pipe()
+    with open(writing, "w") as pipe:
+        pipe.write("bootstrap.servers=127.0.0.1:1")
+    with open(reading):
+        assert "a regular file" in run("-F", f"/dev/fd/{reading}", "--node", "127.0.0.1:2").output
+
+
+@pytest.mark.parametrize(
+    ("log", "told"),
+    [("", "no broker has responded"), ("cannot read the cluster's state: refused", "refused")],
+)
+def test_an_exporter_without_data_is_quoted(tmp_path, log, told):
+    processes = Mock()
+    processes.wait_for_page.return_value = False
+    processes.output_of.return_value = f"serving\n{log}"
+    cluster = stack.Cluster(configuration.Targets(["127.0.0.1:2"]), "127.0.0.1:1")
+    lines = stack.Stack(processes, tmp_path, configuration.PORTS, Mock()).start(cluster)
+    next(lines)
+    assert told in next(lines)[1]
+
+
+@pytest.mark.usefixtures("stopped_cluster")
+@pytest.mark.parametrize("mistake", ["--history=file/x", "--alertmanager=:secret@localhost:7"])
+def test_a_mistake_leaves_no_files_that_block_the_next_attempt(tmp_path, mistake):
+    (tmp_path / "file").touch()
+    assert run("--compose", "out", mistake).exit_code != 0
+    assert run("--compose", "out", "--history", "out/history").exit_code == 0
+
+
 def test_a_password_is_readable_in_the_container_but_not_by_other_users(stopped_cluster, tmp_path):
     (stopped_cluster / PASSWORD_FILE).write_text("secret\n")
     assert run("--compose", "out", "--docker", "engine").exit_code == 0

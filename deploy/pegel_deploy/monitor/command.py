@@ -79,7 +79,7 @@ def _url(_context: click.Context, _option: click.Parameter, text: str | None) ->
         return None
     with suppress(ValueError):
         url = urlsplit(text if "://" in text else f"http://{text}")
-        is_plain = url.hostname and url.port != 0 and not url.username and " " not in text
+        is_plain = url.hostname and url.port != 0 and url.username is None and " " not in text
         if url.scheme in {"http", "https"} and is_plain:
             return f"{url.scheme}://{url.netloc}{url.path.rstrip('/')}"
     raise click.BadParameter("give HOST:PORT, or an http or https URL without a password")
@@ -170,6 +170,8 @@ def monitor(
     option = "--command-config" if file else "--bootstrap"
     if bootstrap and not nodes:
         raise click.UsageError(f"{option} needs --node: the address of each node's HTTP listener")
+    if file and not os.path.isfile(file.path):
+        raise click.UsageError(f"the exporter cannot read a pipe: give {option} a regular file")
     if docker and not compose:
         raise click.UsageError("--docker needs --compose")
     source_of = click.get_current_context().get_parameter_source
@@ -237,9 +239,9 @@ def _write_compose(
     try:
         if folder.exists() and any(folder.iterdir()) and not _has_all(folder, files):
             raise MonitorError(f"{folder} is not empty: name a new directory, or remove this one")
-        configuration.write(folder, files)
         if history:  # Docker would create it for root
             history.mkdir(parents=True, exist_ok=True)
+        configuration.write(folder, files)
     except OSError as error:
         raise MonitorError(
             f"{error.filename or folder} cannot be written: {error.strerror}"

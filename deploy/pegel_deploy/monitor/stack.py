@@ -101,7 +101,7 @@ class Stack:
             targets = replace(targets, exporters=[exporter])
             yield "exporter", f"http://{exporter}/metrics"
             if not self._processes.wait_for_page(f"http://{exporter}/healthz", attempts=15):
-                yield "", f"no broker has responded yet: check {cluster.bootstrap}"
+                yield "", self._exporter_problem(cluster.bootstrap)
         if alertmanager := targets.alertmanager:
             is_silent = fetch(f"{alertmanager}/-/ready") is None
             about = f"{alertmanager}/ (yours{', but it does not respond' * is_silent})"
@@ -124,6 +124,12 @@ class Stack:
             command += ["--command-config", cluster.command_config]
         self._processes.start("exporter", command, f"http://{address}/metrics", cluster.access)
         return address
+
+    def _exporter_problem(self, bootstrap: str) -> str:
+        """The exporter's own reason, such as a wrong password, if it has printed one yet."""
+        lines = reversed(self._processes.output_of("exporter").splitlines())
+        silence = f"no broker has responded yet: check {bootstrap}"
+        return next((line for line in lines if "cannot read the cluster" in line), silence)
 
     def _start_alertmanager(self) -> tuple[str | None, str]:
         program = programs.find("alertmanager")
