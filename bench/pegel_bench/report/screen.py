@@ -97,7 +97,7 @@ class Screen:
         if row.unacknowledged:
             parts.append(f"[bold red]{row.unacknowledged:,} records were never acknowledged[/]")
         elif row.has_losses and row.ok:
-            parts.append(f"{f['lost']:,.0f} records lost, as expected")
+            parts.append(f"records lost, as expected: {f['lost']:,.0f}")
         elif row.has_losses:
             parts.append("[bold red]records are missing from the log, or duplicated[/]")
         elif not row.ok:
