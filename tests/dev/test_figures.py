@@ -221,6 +221,15 @@ def test_rounds_that_differ_widely_give_no_ratio(ours, verdict):
     assert "×" not in text
 
 
+@pytest.mark.parametrize(
+    ("ours", "verdict"), [(300.0, "undecided"), (80.0, "**at least 2.0 × slower**")]
+)
+def test_stored_rounds_of_a_kafka_that_got_faster_give_no_win(ours, verdict):
+    result = result_with(read=([ours], [115.0, 123.0, 160.0, 172.0, 180.0]))
+    assert f"| {verdict}; Kafka was still warming up |" in tables.table([BY_KEY["read"]], result)
+    assert "wins 0" in tables.tally(result)
+
+
 def test_our_client_is_compared_with_the_better_of_the_others():
     result = result_with(client_send=([2.0], [1.0], [4.0]))
     page = tables.fill("<!-- figures: clients -->\n<!-- end -->", result)

@@ -42,7 +42,7 @@ _LOOKS_MAX = 10
 @click.option("--trial", is_flag=True, help="One short round without warm-up; publishes nothing.")
 @click.argument("parts", nargs=-1, type=click.Choice(list(PARTS)))
 def figures(trial: bool, parts: tuple[str, ...]) -> None:
-    """Measure Pegel and Apache Kafka in turns: the named parts, or all in about an hour.
+    """Measure Pegel and Apache Kafka in turns: the named parts, or all in about two hours.
 
     After each part, this writes docs/reference/performance.json, and from it the tables of the
     README and of the performance page. A part is not written if the machine was busy, if a record

@@ -19,7 +19,7 @@ from dev.measure.figures.catalogue import (
     Figure,
 )
 from dev.measure.figures.method import method
-from dev.measure.figures.result import PEGEL, Result
+from dev.measure.figures.result import PEGEL, Result, improves
 from pegel_bench.result import summarize
 
 # Medians that differ by less than this factor count as equal.
@@ -89,6 +89,8 @@ def tally(result: Result) -> str:
 def _outcome(figure: Figure, result: Result) -> _Outcome:
     if _loses(figure, result):
         return _Outcome.LOSS
+    if _was_other_cold(figure, result):
+        return _Outcome.UNDECIDED
     if _is_unsteady(figure, result):
         return _Outcome.UNDECIDED if _overlap(figure, result) else _Outcome.WIN
     if advantage(figure, result) < EQUAL_BELOW:
@@ -135,6 +137,11 @@ def _is_unsteady(figure: Figure, result: Result) -> bool:
     return any(max(rounds) >= UNSTEADY_FROM * min(rounds) for rounds in _compared(figure, result))
 
 
+def _was_other_cold(figure: Figure, result: Result) -> bool:
+    """``make figures`` refuses such rounds, but the result file may have older ones."""
+    return improves(figure, _compared(figure, result)[1])
+
+
 def advantage(figure: Figure, result: Result) -> float:
     """The ratio of the medians; above 1 if Pegel's is better."""
     ours, theirs = _compared(figure, result)
@@ -164,7 +171,12 @@ def _cell(values: Sequence[float]) -> str:
 def _verdict(figure: Figure, result: Result) -> str:
     ratio, is_unsteady = advantage(figure, result), _is_unsteady(figure, result)
     no_ratio = "the rounds vary too much for a ratio"
+    is_cold, cold = _was_other_cold(figure, result), "Kafka was still warming up"
     match _outcome(figure, result):
+        case _Outcome.UNDECIDED if is_cold:
+            return f"undecided; {cold}"
+        case _Outcome.LOSS if is_cold:
+            return f"**at least {_number(1 / ratio)} × {figure.worse}**; {cold}"
         case _Outcome.WIN if is_unsteady:
             return f"{figure.better} in every round; {no_ratio}"
         case _Outcome.WIN:
