@@ -1,9 +1,12 @@
 """Options override a client.properties file, and the file overrides variables."""
 
+from pathlib import Path
+
 import click
 import pytest
 from click.testing import CliRunner
 
+from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import chosen_login
 from pegel_tools.cli.options import chosen_tls, cluster_options
 from tests.tools.cli.commands import COMMANDS
@@ -64,3 +67,36 @@ def test_testing_takes_the_brokers_from_the_file(tmp_path):
     (file := tmp_path / "client.properties").write_text("bootstrap.servers=file:1")
     context = COMMANDS["testing",].make_context("testing", ["-F", str(file)])
     assert context.params["bootstrap"] == "file:1"
+
+
+@pytest.mark.parametrize("line", ["hunter2", '"hunter2";', "hunter2 more", "hunter2=="])
+def test_a_password_on_a_line_of_its_own_is_not_printed(line: str, tmp_path: Path) -> None:
+    (file := tmp_path / "client.properties").write_text(f"{KCAT}\nlinger.ms=5\n{line}")
+    output = CliRunner().invoke(show, f"-F {file}").output
+    assert "hunter2" not in output
+    assert "line 7 is not key=value" in output or "linger.ms, 1 line with" in output
+
+
+@click.group(cls=Group, commands=[show])
+@cluster_options
+def outer(bootstrap: str, timeout: float) -> None:
+    """Like ``pegel cluster quorum``, this group takes the connection options of its commands."""
+
+
+@pytest.mark.parametrize(
+    ("line", "shown"),
+    [
+        ("show", "env:1 eve e"),
+        ("show -F FILE", "file:1 alice a"),
+        ("-F FILE show", "file:1 alice a"),
+        ("-b b:1 --timeout 2m --user bob show", "b:1 bob e"),
+        ("-b b:1 show -b c:1", "c:1 eve e"),
+        ("-b b:1 --user bob show -F FILE", "b:1 bob e"),
+        ("-F FILE show -F FILE", "give only one file"),
+    ],
+)
+def test_options_count_before_and_after_a_subcommand(line: str, shown: str, tmp_path: Path) -> None:
+    (file := tmp_path / "client.properties").write_text(KCAT)
+    variables = {"BOOTSTRAP": "env:1", "USER": "eve", "PASSWORD": "e", "MECHANISM": "PLAIN"}
+    runner = CliRunner(env={f"PEGEL_{name}": value for name, value in variables.items()})
+    assert shown in runner.invoke(outer, line.replace("FILE", str(file))).output

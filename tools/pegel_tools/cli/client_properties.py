@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, field
 
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.parsing import properties_file
+from pegel.runtime.plurals import counted
 from pegel.security import jaas
 from pegel.security.keystores import read_store
 from pegel.security.tls import Tls
@@ -14,6 +16,10 @@ _PROTOCOLS = ("PLAINTEXT", "SASL_PLAINTEXT", "SSL", "SASL_SSL")
 _MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 # librdkafka's names for Java's settings.
 _SYNONYMS = {"metadata.broker.list": "bootstrap.servers", "sasl.mechanisms": "sasl.mechanism"}
+# Any other key may be the beginning of a password that has ended up on a line of its own.
+_LIKE_A_SETTING = re.compile(
+    r"[a-z]+([._][a-z0-9]+)+|acks|debug|partitioner|password|retries|username"
+)
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -27,10 +33,20 @@ class ClientProperties:
     tls: Tls | None = None
     unused: dict[str, str] = field(default_factory=dict)
 
+    def unused_names(self) -> list[str]:
+        """Return the keys of ``unused`` that are safe to print, and a count of the others."""
+        names = [key for key in self.unused if _LIKE_A_SETTING.fullmatch(key)]
+        others = len(self.unused) - len(names)
+        return [*names, f"{counted(others, 'line')} with an unknown key"] if others else names
+
 
 def read_client_properties(path: str) -> ClientProperties:
     """Read the file, and the key stores that it names. Raises OSError and ValueError."""
-    written = properties_file.parse(properties_file.decode(RealDisk().read_small(path)))
+    try:
+        written = properties_file.parse(properties_file.decode(RealDisk().read_small(path)))
+    except properties_file.PropertiesError as error:
+        # The parser quotes the line, which may be a password.
+        raise ValueError(f"{str(error).partition(':')[0]} is not key=value") from None
     settings = {_SYNONYMS.get(key.lower(), key.lower()): value for key, value in written.items()}
     protocol = settings.pop("security.protocol", "PLAINTEXT").upper()
     if protocol not in _PROTOCOLS:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from pegel_tools.cli.group import ConnectionOption
+from pegel_tools.cli.group import ConnectionOption, was_typed
 from pegel_tools.cli.output import echo
 
 if TYPE_CHECKING:
@@ -32,6 +32,8 @@ class _CommandConfig(ConnectionOption):
         path, rest = super().handle_parse_result(ctx, opts, args)
         if isinstance(path, str) and not ctx.resilient_parsing:
             assert isinstance(opts, dict)
+            if was_typed(ctx.parent, self.name):
+                raise click.BadParameter("give only one file", ctx, self)
             found = self._read(ctx, path)
             self._apply(ctx, opts, path, found)
             warn_of_unused(found)
@@ -103,7 +105,7 @@ def _has_bootstrap_variable(ctx: click.Context) -> bool:
 
 def warn_of_unused(file: ClientProperties) -> None:
     if file.unused:
-        echo(f"pegel: {file.path}: without effect here: {', '.join(file.unused)}", err=True)
+        echo(f"pegel: {file.path}: without effect here: {', '.join(file.unused_names())}", err=True)
 
 
 def command_config_option(text: str = _HELP) -> Callable[[F], F]:

@@ -9,10 +9,27 @@ from sys import maxsize
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 
 class ConnectionOption(click.Option):
     """Says how to reach the cluster. The help lists these after a command's own options."""
+
+
+def was_typed(ctx: click.Context | None, name: str | None) -> bool:
+    """Whether the command line, or a file that it names, has given this option to ``ctx``."""
+    return ctx is not None and ctx.get_parameter_source(name or "") is ParameterSource.COMMANDLINE
+
+
+def _inherited_arguments(group: click.Context, command: click.Command | None) -> list[str]:
+    """Repeat a group's connection options, or its command would act on the default cluster."""
+    return [
+        f"{option.opts[-1]}={group.params[option.name]}"
+        for option in (command.params if command else ())
+        if isinstance(option, ConnectionOption)
+        and option.name in group.params
+        and was_typed(group, option.name)
+    ]
 
 
 def _own_options_first(command: click.Command | None) -> click.Command | None:
@@ -72,7 +89,8 @@ class Group(click.Group):
         is_missing = not name.startswith("-") and self.get_command(ctx, name) is None
         if is_missing and not ctx.resilient_parsing and (hint := self._hint(ctx, args)):
             raise click.UsageError(f"No such command {name!r}. {hint}", ctx)
-        return super().resolve_command(ctx, args)
+        found, command, rest = super().resolve_command(ctx, args)
+        return found, command, [*_inherited_arguments(ctx, command), *rest]
 
     def _hint(self, ctx: click.Context, args: list[str]) -> str:
         """What to do instead of the unknown command with which ``args`` begins, or ""."""

@@ -13,7 +13,7 @@ import click
 from click.core import ParameterSource
 
 from pegel_tools.cli.command_config import chosen_properties, command_config_option
-from pegel_tools.cli.group import ConnectionOption
+from pegel_tools.cli.group import ConnectionOption, was_typed
 
 if TYPE_CHECKING:
     from pegel.security.credentials import Credentials
@@ -35,9 +35,13 @@ def keep_in(
     def keep(context: click.Context, option: click.Parameter, value: str | bool | None) -> None:
         file = chosen_properties()
         is_in_file = file is not None and (file.login if place == _LOGIN else file.tls)
-        source = context.get_parameter_source(option.name or "")
-        if is_in_file and source is ParameterSource.ENVIRONMENT:
-            return
+        if context.get_parameter_source(option.name or "") is ParameterSource.ENVIRONMENT:
+            if was_typed(context.parent, option.name):
+                return
+            if is_in_file:
+                # The command's group has read the variable before the file was known.
+                context.meta.get(place, {}).pop(name or option.name, None)
+                return
         if value is not None and value is not False:
             context.meta.setdefault(place, {})[name or option.name] = value
 
