@@ -2,6 +2,8 @@
 
 import pytest
 
+from pegel.errors import AuthorizationError
+from pegel_tools.dry_run.rights import check_move_rights
 from tests.tools.cli.harness import node_and_commands
 
 pytestmark = [pytest.mark.process, pytest.mark.ci]
@@ -62,3 +64,18 @@ async def test_a_group_with_members(line):
             for flag in "--dry-run", "--execute":
                 await run(f"{line} {flag}", code=1)
         await run(f"{line} --dry-run")
+
+
+async def test_names_that_collide_with_each_other() -> None:
+    async with node_and_commands() as (client, run):
+        for flag in "--dry-run", "--execute":
+            assert "collides" in (await run(f"topics create a.b a_b {flag}", code=1)).err
+        assert not await client.admin.list_topics()
+
+
+async def test_the_right_to_move_replicas() -> None:
+    async with node_and_commands(**WITH_ACLS) as (client, run):
+        await check_move_rights(client, 10)
+        await run("rights allow ANONYMOUS describe --cluster")
+        with pytest.raises(AuthorizationError, match="alter --cluster"):
+            await check_move_rights(client, 10)

@@ -100,6 +100,7 @@ def balance(
         from pegel.errors import PegelError
         from pegel_tools.balance.execution import look
         from pegel_tools.balance.planner import plan
+        from pegel_tools.dry_run.rights import check_move_rights
 
         were_live: set[int] = set()
 
@@ -117,6 +118,8 @@ def balance(
                 )
             if not planned.moves:
                 return True, ""
+            if execute is False:
+                await check_move_rights(client, timeout)
             if not carry_out:
                 if not as_json:
                     echo("nothing was changed; add --execute to carry out this plan")
@@ -178,6 +181,7 @@ async def drain(
     """
     from pegel_tools.balance.execution import look
     from pegel_tools.balance.planner import beyond_repair, plan
+    from pegel_tools.dry_run.rights import check_move_rights
 
     async with connect(bootstrap, timeout) as client:
         found = await look(client.admin, timeout)
@@ -191,6 +195,8 @@ async def drain(
             failed = await apply(client, todo, timeout, concurrent, limit, quiet=as_json)
             if failed:
                 fail(failed)
+        elif todo:
+            await check_move_rights(client, timeout)
         if stuck:
             fail(
                 f"broker {node} cannot be emptied: {counted(len(stuck), 'partition')}, such as "
@@ -234,6 +240,7 @@ async def change_replication(
     """Show a plan for a topic's new replication factor, carry it out, and wait for its end."""
     from pegel_tools.balance.execution import look
     from pegel_tools.balance.replication import plan_replication
+    from pegel_tools.dry_run.rights import check_move_rights
 
     await client.admin.describe_topic(topic, timeout=timeout)  # fails if there is no such topic
     found = await look(client.admin, timeout)
@@ -245,6 +252,8 @@ async def change_replication(
         failed = await apply(client, todo, timeout, concurrent, limit, quiet=quiet)
         if failed:
             fail(failed)
+    elif todo:
+        await check_move_rights(client, timeout)
     return planned
 
 

@@ -56,6 +56,7 @@ async def move(
     from pegel.types import TopicPartition
     from pegel_tools.balance.chosen_brokers import plan_move
     from pegel_tools.balance.execution import CONCURRENT_MOVES, look
+    from pegel_tools.dry_run.rights import check_move_rights
 
     async with connect(bootstrap, timeout) as client:
         count = len((await client.admin.describe_topic(name, timeout=timeout)).partitions)
@@ -71,6 +72,8 @@ async def move(
             failed = await apply(client, todo, timeout, CONCURRENT_MOVES, limit, quiet=as_json)
             if failed:
                 fail(failed)
+        elif todo:
+            await check_move_rights(client, timeout)
     if as_json:
         print_json({"topic": name, "executed": execute, **plan_document(planned)})
     elif todo and not execute:

@@ -52,6 +52,7 @@ async def replace(
     from pegel_tools.balance.execution import look
     from pegel_tools.balance.planner import beyond_repair, plan
     from pegel_tools.balance.replacement import lost_node, next_voter
+    from pegel_tools.dry_run.rights import check_move_rights
 
     if voter is not None:
         parse_controller(voter)
@@ -74,6 +75,7 @@ async def replace(
         leaving = [b.node_id for b in found.brokers if b.node_id == lost]  # none for an arbiter
         planned = plan(found.brokers, found.partitions, leaving=leaving, balance=False)
         if not execute:
+            await check_move_rights(client, timeout)
             if planned.moves:
                 show_plan(planned, found, show_all=False, as_json=False)
             vote = f", and {successor} would get its vote" if successor else ""

@@ -29,7 +29,7 @@ from pegel_tools.cli.delete_topics import delete
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import as_seen
 from pegel_tools.cli.move_partition import move
-from pegel_tools.cli.options import cluster_options, connect, json_option, parse_settings
+from pegel_tools.cli.options import cluster_options, connect, fail, json_option, parse_settings
 from pegel_tools.cli.output import (
     echo,
     highlight,
@@ -203,6 +203,7 @@ async def create(
             f"{names[-1]} would become a topic: for a number of partitions or replicas, use -p or "
             "-r; to create that topic, name it first"
         )
+    _check_distinct(names)
     settings = parse_settings(to_set, "--set")
 
     async def create_one(name: str, *, validate_only: bool) -> bool:
@@ -232,6 +233,14 @@ async def create(
                 if replication is None and replicas == 1:
                     warn_of_one_replica(name)
                 warn_of_minimum(name, settings.get(MINIMUM, ""), replicas)
+
+
+def _check_distinct(names: Sequence[str]) -> None:
+    """Brokers check each name alone, so they would find a collision only after a creation."""
+    seen: dict[str, str] = {}
+    for name in names:
+        if (other := seen.setdefault(name.replace(".", "_"), name)) != name:
+            fail(f"{name} collides with {other}, as '.' and '_' count as the same")
 
 
 def _report_creation(name: str, *, is_new: bool, execute: bool, as_json: bool) -> None:

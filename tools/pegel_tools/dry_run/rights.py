@@ -11,6 +11,7 @@ from pegel.client import AsyncClient
 from pegel.cluster.coordinator import Coordinator
 from pegel.errors import broker_error
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
 from pegel.protocol.messages.describe_groups import DescribeGroupsRequest, DescribeGroupsResponse
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 from pegel.security.acl.rules import Operation
@@ -56,6 +57,15 @@ async def check_offset_rights(
         code = ErrorCode.GROUP_AUTHORIZATION_FAILED
         raise broker_error(code, f"group {group!r}", needs=needs, name=group)
     await check_topic_rights(client, topics, "read", timeout)
+
+
+async def check_move_rights(client: AsyncClient, timeout: float) -> None:
+    """Raise AuthorizationError if Alter on the cluster, which moving replicas needs, is denied."""
+    request = DescribeClusterRequest(include_cluster_authorized_operations=True)
+    asking = client._cluster.ask_any(request, DescribeClusterResponse, timeout=timeout)
+    response = await if_supported(asking, DescribeClusterResponse())
+    if _lacks(response.cluster_authorized_operations, "alter"):
+        raise broker_error(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "reassignment", needs="alter")
 
 
 def _lacks(operations: int, needs: str) -> bool:
