@@ -60,7 +60,8 @@ def test_the_tables_of_each_benchmark_fit_80_columns(workload):
     assert "…" not in text
     assert text.count("1,234,567") == sum(2 if f.is_whole else 6 for f in table.COLUMNS[workload])
     of_rows = [line for line in text.splitlines() if "1,234,567" in line]
-    assert all(line.rstrip().endswith(" -") for line in of_rows)  # the verdict
+    verdict = table.checked(rows).split()  # a narrow table wraps it after the first word
+    assert all(line.split()[-1] in verdict for line in of_rows)
 
 
 def test_each_part_names_the_partition(capsys, monkeypatch):

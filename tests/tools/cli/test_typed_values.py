@@ -73,6 +73,8 @@ def test_invalid_values_are_rejected_by_every_option(kind: str) -> None:
     assert found
     for _, command, parameter in found:
         for text in REFUSED[kind]:
+            if text == "10MB" and parameter.opts[0] in {"--batch-bytes", "--fetch-bytes"}:
+                continue  # these sizes take a unit
             with pytest.raises(click.BadParameter) as caught:
                 _read(command, parameter, text)
             assert len(caught.value.message) < 400
