@@ -26,7 +26,7 @@ from pegel_bench.load.spec import TOPIC_PREFIX, Load, LoadResult, ProduceLoad, W
 from pegel_bench.processes import signals_held
 from pegel_bench.result import Report, Row
 from pegel_bench.rounds import WARM_UP, note_trends, order
-from pegel_bench.rows import to_row
+from pegel_bench.rows import add_offered_rate, to_row
 from pegel_bench.stored import describe_topic
 from pegel_bench.targets import ADMIN_TIMEOUT, Target, administer
 from pegel_bench.warming import JvmWarmUp, is_warm
@@ -102,6 +102,7 @@ class Bench:
                     "settings": t.settings,
                     **durability.planned(t, self.topic_config),
                     "brokers_down": t.brokers_down,
+                    "delay_ms": t.delay_ms,
                     "ready_seconds": t.ready_seconds,
                 }
                 for t in self.targets
@@ -334,7 +335,7 @@ class Bench:
         row = to_row(result, target, case, workload, number)
         row.client = spec.driver
         if isinstance(spec, WriteLoad) and spec.rate:
-            row.figures["offered_per_s"] = spec.rate * spec.batch_records
+            add_offered_rate(row, spec)
         row.unacknowledged = int(row.figures["failed"])
         row.ok = row.ok and not row.unacknowledged
         requests = row.figures.get("requests_per_s", 0.0) * row.figures["seconds"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from pegel_bench.load.latencies import curve_ms, merge, percentiles_ms
-from pegel_bench.load.spec import LoadResult, by_error
+from pegel_bench.load.spec import LoadResult, ProduceLoad, WriteLoad, by_error
 from pegel_bench.result import Row
 from pegel_bench.targets import Target
 
@@ -94,6 +94,20 @@ def to_row(
     if result.errors:
         row.notes.append(f"failed requests: {by_error(result.errors)}")
     return row
+
+
+def add_offered_rate(row: Row, spec: WriteLoad) -> None:
+    """Add the records per second that an open loop offered, and a note if they are too few."""
+    wanted = offered = spec.rate * spec.batch_records
+    has_lines = isinstance(spec, ProduceLoad) and spec.payload_file
+    if has_lines and spec.driver == "raw" and row.figures["requests"]:
+        offered = spec.rate * row.figures["sent"] / row.figures["requests"]
+    row.figures["offered_per_s"] = offered
+    if offered < OVERLOADED_BELOW * wanted:
+        row.notes.append(
+            f"long lines left less room in the raw client's batches, so it sent only {offered:,.0f}"
+            f" of {wanted:,.0f} records a second: --client pegel keeps the rate"
+        )
 
 
 def _rates(result: LoadResult) -> dict[str, float]:

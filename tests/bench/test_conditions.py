@@ -3,6 +3,7 @@
 import asyncio
 import io
 from itertools import islice
+from pathlib import Path
 from random import Random
 from unittest.mock import Mock
 
@@ -20,10 +21,11 @@ from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, ProduceLoad
 from pegel_bench.load.values import Values, json_values
+from pegel_bench.load.wire import prepare
 from pegel_bench.report import files, glance, markdown, page, table
 from pegel_bench.report.conditions import conditions
 from pegel_bench.result import Row
-from pegel_bench.rows import to_row
+from pegel_bench.rows import add_offered_rate, to_row
 from pegel_bench.stored import describe_batches
 from pegel_bench.targets import Target
 from pegel_bench.verdict import judge
@@ -192,3 +194,43 @@ async def test_a_load_that_is_interrupted_in_its_warm_up_has_no_rate():
         load = ProduceLoad(bootstrap=cluster.bootstrap, topic="t")
         result = await asyncio.to_thread(own_produce.run, load, Mock(stopped=True))
     assert "mb_per_s" not in to_row(result, Target("pegel", "", ""), {}, "throughput", 1).figures
+
+
+def test_single_raw_records_have_the_sizes_of_the_whole_file(tmp_path: Path) -> None:
+    path = tmp_path / "events"
+    path.write_bytes(b"short\n" * 99 + b"long" * 1000)
+    load = ProduceLoad(payload_file=str(path), record_bytes=45, partitions=2)
+    values = Values(load)
+    sizes = [each.record_bytes for p in range(2) for each in prepare(load, p, values)]
+    assert sum(sizes) / len(sizes) == pytest.approx(45, abs=1)
+
+
+def test_raw_batches_with_fewer_lines_lower_the_offered_rate_and_get_a_note() -> None:
+    row = lagging_row(requests=25)
+    add_offered_rate(row, ProduceLoad(payload_file="events", batch_records=50, rate=25.0))
+    assert row.figures["offered_per_s"] == 1000
+    assert "only 1,000 of 1,250 records" in row.notes[0]
+
+
+def test_a_delay_that_only_one_cluster_has_is_named_with_that_cluster() -> None:
+    found = report(lagging_row(), lagging_row(name="other"))
+    found.setup["delay_ms"] = found.targets["pegel"]["delay_ms"] = 20.0
+    assert conditions(found).endswith("between the brokers of pegel only.")
+    found.targets["other"]["delay_ms"] = 20.0
+    assert conditions(found).endswith("between the brokers.")
+
+
+def test_a_comparison_of_clients_names_its_single_replica() -> None:
+    found = report(Row(target="pegel", workload="clients", case={}))
+    found.setup["replication"] = 3
+    assert "one replica where clients are compared" in conditions(found)
+
+
+def test_csv_names_the_codec_the_brokers_that_are_down_and_the_delay() -> None:
+    found = report(sampled_row([b"value"], Codec.GZIP))
+    found.setup |= {"min.insync.replicas": 2, "replication": 2}
+    found.targets["pegel"] |= {"durability": "", "brokers_down": [3, 4], "delay_ms": 20.0}
+    files.csv_into(found, text := io.StringIO())
+    heading, line = text.getvalue().splitlines()
+    assert heading.endswith(",seed,compression,brokers_down,delay_ms")
+    assert line.endswith(",0,gzip,3 4,20.0")

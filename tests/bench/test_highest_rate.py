@@ -4,7 +4,9 @@ import contextlib
 import io
 import math
 import random
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Any
 
 import pytest
 from rich.console import Console
@@ -92,7 +94,7 @@ class Queues:
 
 @pytest.fixture
 def search(monkeypatch):
-    def search(queues, modes, limit_ms=50.0):
+    def search(queues, modes, limit_ms=50.0, **load):
         monkeypatch.setattr(bench_module, "run_workers", queues.run)
         monkeypatch.setattr(bench_module, "free_bytes", lambda _: None)
         monkeypatch.setattr(Bench, "_describe", lambda *_: None)
@@ -100,7 +102,7 @@ def search(monkeypatch):
         target = Target("pegel", "", "1", warm=True)
         setup = {"find_rate": True, "max_p99_ms": limit_ms}
         bench = Bench([target], Watcher(print, print), Interrupt(), setup)
-        spec = ProduceLoad(bootstrap="", topic="", rate=200.0, seconds=2.0, warm_up=0.5)
+        spec = ProduceLoad(bootstrap="", topic="", rate=200.0, seconds=2.0, warm_up=0.5, **load)
         highest_rate(bench, spec, modes, limit_ms)
         bench.report.goals = Limits(max_p99_ms=limit_ms).goals(bench.report)
         return bench.report, [row for row in bench.report.rows if row.workload == HIGHEST_RATE]
@@ -154,3 +156,17 @@ def test_a_lost_record_ends_the_search_and_fails_the_run(search):
     assert report.failures == [
         "pegel, acks all, rate 800/s: 1 acknowledged records lost, 0 doubled"
     ]
+
+
+class ShortLines(Queues):
+    """Each request has five lines of 20 bytes, whatever the load expects."""
+
+    def run(self, spec: ProduceLoad, *_: object) -> LoadResult:
+        count = int(spec.seconds * spec.rate)
+        return replace(super().run(spec), requests=count, sent=5 * count, bytes=100 * count)
+
+
+def test_the_result_counts_the_lines_that_were_really_sent(search: Callable[..., Any]) -> None:
+    _, (row,) = search(ShortLines(), ["all"], payload_file="lines", batch_records=10)
+    assert 3000 / PRECISION <= row.figures["records_per_s"] <= 3000 * 1.06
+    assert row.figures["mb_per_s"] == pytest.approx(row.figures["records_per_s"] * 20 / 1e6)

@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections.abc import Callable
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -22,6 +23,7 @@ from tests.bench.running import bench, finished, row_of
 
 PRESETS = ("acks", "throughput", "latency", "end-to-end")
 MANUAL = Path(__file__).parents[2] / "docs/guides/bench.md"
+Plan = Callable[[str], SimpleNamespace]
 
 
 @pytest.fixture
@@ -103,6 +105,7 @@ def test_only_latency_counts_its_rate_in_requests(planned):
         ("throughput --mode one --acks 1 --rate 5", "--rate has no effect"),
         ("throughput --rate 5 --in-flight 5", "--in-flight has no effect"),
         ("end-to-end --keys 5 --connections 2", "--connections has no effect"),
+        ("end-to-end --records 5 --connections 2", "without --in-flight"),
         ("latency --mode one --producers 2", "a single producer"),
     ],
 )
@@ -239,3 +242,31 @@ def test_a_wrong_setting_is_blamed_on_its_file_unless_an_option_overrides_it(pla
 def test_a_load_that_is_easily_misread_says_so(planned, line, hint, remedy):
     assert hint in planned(line).about
     assert hint not in planned(f"{line} {remedy}").about
+
+
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [
+        ("end-to-end --batch-bytes 1MB", 2),
+        ("throughput --client raw --rate 1000,50000", 2),
+        ("throughput --client pegel --rate 10 --batch-records 100", 2),
+        ("end-to-end --batch-bytes 1MB --client pegel", 0),
+        ("end-to-end --rate 0.1", 0),
+        ("throughput --client raw --rate 50000", 0),
+    ],
+)
+def test_a_rate_has_to_fill_a_batch_within_the_measurement(
+    planned: Plan, line: str, code: int
+) -> None:
+    found = planned(line)
+    assert (found.code, "does not fill a batch" in found.output) == (code, bool(code))
+
+
+def test_the_batches_of_a_mode_do_not_depend_on_the_other_modes(planned: Plan) -> None:
+    line = "latency --client pegel --batch-bytes 900 --mode"
+    assert [load.batch_records for load in planned(f"{line} one").loads] == [7]
+    assert [load.batch_records for load in planned(f"{line} open,one").loads] == [1, 7]
+
+
+def test_a_last_request_that_is_not_full_takes_only_its_share_of_the_time() -> None:
+    assert ProduceLoad(records=1500, batch_records=1000, rate=1.0).scheduled_seconds(2) == 1.5

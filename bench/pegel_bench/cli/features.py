@@ -203,6 +203,9 @@ def clients(options: _Clients) -> None:
     spec = LibraryLoad(seed=options.seed, lines=options.lines)
     spec.client_settings["fetch.queue.backoff.ms"] = "10"
     options.first_warm_up = 0.0
+    has_no_effect = (options.replication or 1) > 1 or (options.min_insync or 1) > 1
+    about = "--replication and --min-insync have no effect: the topics have one replica"
+    options.replication = options.min_insync = 1
 
     from pegel_bench.workloads.clients import clients, goals
 
@@ -210,4 +213,4 @@ def clients(options: _Clients) -> None:
         bench.report.goals += goals(doings, compared)
         clients(bench, spec, doings, options.records, compared, options.stored_bytes)
 
-    run(options, work)
+    run(options, work, about if has_no_effect else "")

@@ -12,6 +12,7 @@ from pegel.errors import PegelError
 from pegel_bench.cli.arguments import flag_of
 from pegel_bench.cli.load_options import STEP_SECONDS, STEP_WARM_UP, UNLIMITED, LoadOptions
 from pegel_bench.load.payloads import payloads_in
+from pegel_bench.load.spec import records_in
 from pegel_bench.load.values import JSON_BYTES_MIN
 from pegel_bench.options import ACKS, check_drivers, check_processes, choices, given
 
@@ -65,6 +66,7 @@ class LoadPlan:
         self._check_modes()
         self._check_effects()
         self._check_counts()
+        self._check_pace()
         if options.delay_ms and "all" in self.acks:
             self.about += self._effects_of_delay()
         has_bars = options.find_rate or (preset == "acks" and self.modes == ["open"])
@@ -123,6 +125,11 @@ class LoadPlan:
     def has_consumers(self) -> bool:
         # Only a consumer can tell records that compaction has removed from lost ones.
         return self.preset == "end-to-end" or bool(self.options.groups) or self.is_compacted
+
+    @property
+    def client_forms_batches(self) -> bool:
+        """At a fixed rate. Beside the raw client, which cannot, all clients send full batches."""
+        return "raw" not in self.clients and not given("batch_records")
 
     def _read_payloads(self) -> int:
         """Take the size of the records from the payload file; return its longest line's, or 0."""
@@ -235,6 +242,8 @@ class LoadPlan:
             unused["in_flight"] = "--in-flight has no effect without --mode pipelined"
             if "open" not in modes or "raw" not in self.clients:
                 unused["connections"] = "--connections has no effect with this --mode and --client"
+        elif not options.in_flight:
+            unused["connections"] = "--connections has no effect without --in-flight"
         if modes == {"one"} and options.partition_counts != [1]:
             unused["partitions"] = "--partitions has no effect: --mode one uses a single partition"
         if self.preset == "latency":  # scripts may give these, because releases accepted them
@@ -253,6 +262,22 @@ class LoadPlan:
             unused["members"] = "--members needs --groups"
         for name in filter(given, unused):
             raise click.UsageError(unused[name])
+
+    def _check_pace(self) -> None:
+        """Refuse a rate that fills no batch: one request would stand for the whole measurement."""
+        options = self.options
+        is_timed = "open" in self.modes and not (options.find_rate or options.records)
+        if self.preset in {"acks", "latency"} or not is_timed or self.client_forms_batches:
+            return
+        batch = options.batch_records or 1
+        if options.batch_bytes:
+            batch = records_in(options.batch_bytes, min(options.record_bytes))
+        if batch > max(1, min(self.rates) * options.seconds / options.processes):
+            raise click.UsageError(
+                f"--rate {min(self.rates):.10g} does not fill a batch of {batch:,} records within "
+                f"{options.seconds:g} s: give smaller batches or more --seconds, or let --client "
+                "pegel form batches of up to --batch-bytes"
+            )
 
     def _check_counts(self) -> None:
         options = self.options

@@ -63,7 +63,7 @@ class LoadRuns:
         modes = ["pipelined"] if self._plan.has_two_loads else self._plan.modes
         for mode, rate in self._paces(modes):
             load = self._load(size, 1, is_open=bool(rate))
-            if rate and self._client_forms_batches:
+            if rate and self._plan.client_forms_batches:
                 load.batch_records = math.ceil(rate / _CALLS_PER_SECOND_MAX)
             bench.context = labels | _label("mode", mode, modes)
             if "open" in modes:
@@ -75,10 +75,16 @@ class LoadRuns:
     def _latency(
         self, bench: Bench, size: int, count: int, modes: list[str], labels: dict[str, object]
     ) -> None:
-        load, acks = self._load(size, count, is_open="open" in self._plan.modes), self._plan.acks
+        load, acks = self._load(size, count, is_open="open" in modes), self._plan.acks
+        closed = [mode for mode in modes if mode != "open"]
+        full_batch = self._load(size, count, is_open=False).batch_records
         if self._plan.has_two_loads:
             load = replace(load, batch_records=1, records=0)
             acks = [mode for mode in acks if mode != "0"]
+        elif closed and load.batch_records != full_batch:  # only the open loop leaves it unfilled
+            for some in (["open"], closed):
+                self._latency(bench, size, count, some, labels)
+            return
         load.rate, *more_rates = self._plan.rates or [UNLIMITED]
         clients = [client for client in self._plan.clients if client != "librdkafka"]
         if acks and clients and modes:
@@ -109,19 +115,13 @@ class LoadRuns:
         counts = self._options.partition_counts
         if len(counts) == 1 or "one" not in self._plan.modes:
             return [(count, self._plan.modes) for count in counts]
-        others = [
-            mode for mode in self._plan.modes if mode != "one"
-        ]  # which has a single partition
+        # The mode "one" always has a single partition.
+        others = [mode for mode in self._plan.modes if mode != "one"]
         return [(1, ["one"]), *((count, others) for count in counts)]
 
     def _paces(self, modes: Sequence[str]) -> Iterator[tuple[str, float]]:
         for mode in modes:
             yield from product([mode], self._plan.rates if mode == "open" else [UNLIMITED])
-
-    @property
-    def _client_forms_batches(self) -> bool:
-        """At a fixed rate. Beside the raw client, which cannot, all clients send full batches."""
-        return "raw" not in self._plan.clients and not given("batch_records")
 
     def _load(self, size: int, partitions: int, *, is_open: bool) -> ProduceLoad:
         options = self._options
@@ -141,7 +141,7 @@ class LoadRuns:
         )
         if options.batch_bytes and (given("batch_bytes") or not options.find_rate):
             load.batch_bytes = options.batch_bytes
-            if not (is_open and self._client_forms_batches):
+            if not (is_open and self._plan.client_forms_batches):
                 load.batch_records = records_in(options.batch_bytes, size)
         if given("linger_ms"):
             load.client_settings["linger.ms"] = f"{options.linger_ms:g}"

@@ -36,7 +36,9 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
     return _OwnProduce(spec, control).run()
 
 
-def _batch_bytes(spec: ProduceLoad, call: list[bytes]) -> int:
+def _batch_bytes(spec: ProduceLoad) -> int:
+    # These values have the mean size, because a drawn call may be much smaller than the others.
+    call = [bytes(spec.record_bytes)] * spec.batch_records
     call_bytes = sum(record_sizes(call, None, None))
     if not spec.batch_bytes:
         return max(16 * 1024, call_bytes)
@@ -58,7 +60,7 @@ class _OwnProduce:
         if spec.rate and spec.payload_file:  # a call with fewer lines would lower the rate
             lines = Values(spec).endless(self._rng)
             self._calls = iter(lambda: list(islice(lines, spec.batch_records)), None)
-        self._batch_bytes = _batch_bytes(spec, next(self._calls))
+        self._batch_bytes = _batch_bytes(spec)
         self._measuring = False
         self._broker_cpu = 0.0
         self._started = self._last_answer = 0.0

@@ -149,6 +149,12 @@ class ProduceLoad(WriteLoad):
             producers=len(range(worker, self.producers, workers)) or 1,
         )
 
+    def scheduled_seconds(self, requests: int) -> float:
+        seconds = super().scheduled_seconds(requests)
+        if self.records and self.rate:  # the last request may not be full
+            return min(seconds, self.records / self.batch_records / self.rate)
+        return seconds
+
 
 @dataclass(kw_only=True)
 class EndToEndLoad(ProduceLoad):

@@ -34,6 +34,8 @@ CLIENT_ID = "pegel-bench"
 CONNECT_TIMEOUT = 10.0
 # Different batches per partition, so that the checksum reveals a batch in the wrong place.
 VARIANTS = 4
+# Small batches need more variants, or a few lines would stand for a whole payload file.
+_LINES_MAX, _LINES_BYTES_MAX = 1000, 4_000_000
 
 _PRODUCE_TIMEOUT_MS = 30_000
 # Received at once; see ``encryption``.
@@ -62,9 +64,10 @@ class Prepared:
 
 
 def prepare(spec: ProduceLoad, partition: int, source: Values) -> list[Prepared]:
-    """Encode ``VARIANTS`` requests of this load for one partition."""
+    """Encode at least ``VARIANTS`` requests of this load for one partition."""
     made = []
-    for variant in range(VARIANTS):
+    lines = min(_LINES_MAX, _LINES_BYTES_MAX // spec.record_bytes) if spec.payload_file else 0
+    for variant in range(max(VARIANTS, lines // (spec.batch_records * spec.partitions))):
         rng = random.Random(f"{spec.seed}/{partition}/{variant}")
         values = source.batch(rng, spec.batch_records)
         codec = Codec[spec.compression.upper()]

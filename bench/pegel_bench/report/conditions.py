@@ -68,8 +68,12 @@ def _cluster(report: Report) -> Iterator[str]:
     if min_insync := setup.get("min.insync.replicas"):
         is_lowered = any(factor < min_insync for factor in factors)
         yield f"min.insync.replicas={min_insync}{' at most' * is_lowered}"
+    if setup.get("replication", 1) > 1 and any(row.workload == "clients" for row in report.rows):
+        yield "one replica where clients are compared"
     if setup.get("delay_ms") is not None:
-        yield f"proxies add {setup['delay_ms']:g} ms each way between the brokers"
+        delayed = [name for name, t in report.targets.items() if t.get("delay_ms") is not None]
+        whose = f" of {' and '.join(delayed)} only" * (0 < len(delayed) < len(report.targets))
+        yield f"proxies add {setup['delay_ms']:g} ms each way between the brokers{whose}"
     syncs = {name: target["syncs"] for name, target in report.targets.items() if "syncs" in target}
     if len(set(syncs.values())) > 1:
         yield from (f"on {name} {text}" for name, text in syncs.items())

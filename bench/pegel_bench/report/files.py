@@ -96,6 +96,9 @@ def csv_into(report: Report, file: TextIO) -> None:
             "ok",
             *machine,
             "seed",
+            "compression",
+            "brokers_down",
+            "delay_ms",
         ]
     )
     for row in report.rows:
@@ -115,6 +118,9 @@ def csv_into(report: Report, file: TextIO) -> None:
                 row.ok,
                 *machine.values(),
                 setup["seed"],
+                row.compression,
+                " ".join(map(str, target.get("brokers_down", ()))),
+                target.get("delay_ms"),
             ]
         )
 

@@ -137,8 +137,12 @@ class _Search:
         held, missed = highest_held(self._steps), lowest_missed(self._steps)
         shown = self._latest_at[held or missed].figures
         row.figures = {name: shown[name] for name in _KEPT if name in shown}
-        row.figures["records_per_s"] = held * self._spec.batch_records
-        row.figures["mb_per_s"] = row.figures["records_per_s"] * self._spec.record_bytes / 1e6
+        # The lines that were drawn from a payload file need not have the file's mean size.
+        record_mb = self._spec.record_bytes / 1e6
+        if self._spec.payload_file and shown.get("records_per_s"):
+            record_mb = shown["mb_per_s"] / shown["records_per_s"]
+        row.figures["records_per_s"] = shown["offered_per_s"] if held else 0.0
+        row.figures["mb_per_s"] = row.figures["records_per_s"] * record_mb
         if not held:
             row.notes.append(
                 f"no rate stayed within the latency limit, not even {shown['offered_per_s']:,.10g} "
