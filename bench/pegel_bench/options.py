@@ -7,12 +7,14 @@ import re
 from collections.abc import Callable, Mapping
 from importlib.util import find_spec
 from itertools import permutations
+from string import ascii_letters
 from typing import Any
 
 import click
 from click.core import ParameterSource
 
 from pegel.runtime.parsing.ack_modes import parse_acks
+from pegel_tools.cli.command_config import chosen_properties
 from pegel_tools.cli.value_types import Number
 
 ACKS = ("0", "1", "all")
@@ -60,21 +62,21 @@ class ListOf(click.ParamType):  # type: ignore[type-arg]
 
     name = "list"
 
-    def __init__(self, each: Any) -> None:
-        self._each = each
+    def __init__(self, each: Any, *, has_units: bool = False) -> None:
+        self._each, self._has_units = each, has_units
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         parts = [part.strip() for part in str(value).split(",")]
         try:
             for part in parts:
-                float(part)
+                float(part.rstrip(ascii_letters) if self._has_units else part)
         except ValueError:
             self.fail(
                 f"{value!r} is not a plain number such as 1000, or a list such as 100,1000",
                 param,
                 ctx,
             )
-        if any(re.fullmatch("0[0-9]{2}", part) for part in parts[1:]):
+        if any(re.fullmatch("0[0-9]{2} ?[a-zA-Z]*", part) for part in parts[1:]):
             self.fail(
                 f"commas separate the values: write {''.join(parts)}, not {value}", param, ctx
             )
@@ -166,12 +168,17 @@ def typed(name: str) -> bool:
 
 def bootstrap_source() -> str:
     """Where the address of the existing cluster comes from."""
-    return "--bootstrap" if typed("bootstrap") else "PEGEL_BOOTSTRAP"
+    if not typed("bootstrap"):
+        return "PEGEL_BOOTSTRAP"
+    file = chosen_properties()
+    if file and file.bootstrap == click.get_current_context().params["bootstrap"]:
+        return f"bootstrap.servers in {file.path}"
+    return "--bootstrap"
 
 
 def how_to_start_own() -> str:
     """Advice for a user who has named an existing cluster, but needs brokers started here."""
-    steps = ["leave --bootstrap out"] if typed("bootstrap") else []
+    steps = [f"leave {bootstrap_source()} out"] if typed("bootstrap") else []
     if os.environ.get("PEGEL_BOOTSTRAP"):
         steps.append("unset PEGEL_BOOTSTRAP")
     return " and ".join(steps)

@@ -56,6 +56,11 @@ class ThreadMeter:
         self._seconds_by_thread: dict[str, float] = {}
         self.lap()
 
+    @staticmethod
+    def is_supported() -> bool:
+        """Only Linux has the file, and only if its kernel keeps these statistics."""
+        return Path("/proc/self/schedstat").exists()
+
     def lap(self) -> tuple[float, float]:
         """The seconds of the compilers, and of all other threads, since the previous call."""
         compiling = other = 0.0

@@ -6,7 +6,6 @@ while the compilers work, and then doubles.
 
 from __future__ import annotations
 
-import sys
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -16,8 +15,8 @@ from pegel_bench.processes import ThreadMeter
 SECONDS_MAX = 600.0
 # Compilers take almost half of a cold broker's processor time, and a few percent of a warm one's.
 _COMPILING_SHARE_MAX = 0.1
-# Only Linux names the threads. Elsewhere no compiler is seen, so this is the whole warm-up.
-_QUIET_SECONDS = 20.0 if sys.platform == "linux" else 90.0
+# If the system does not report the time of each thread, this is the whole warm-up.
+_QUIET_SECONDS = 20.0 if ThreadMeter.is_supported() else 90.0
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ import pytest
 
 from dev.support.node import running_node
 from pegel.errors import ConnectionFailedError
+from pegel.security.tls import Tls
 from pegel_bench.load import access
 from pegel_bench.load.blocking_client import BlockingClient
 
@@ -48,4 +49,17 @@ def test_librdkafka_gets_the_same_credentials() -> None:
         "sasl.mechanism": "SCRAM-SHA-512",
         "sasl.username": "alice",
         "sasl.password": "secret",
+    }
+
+
+def test_librdkafka_gets_a_key_store_as_text_and_a_file_by_its_name(monkeypatch):
+    store = "-----BEGIN CERTIFICATE-----\n"
+    tls = Tls(ca="ca.pem", certificate=store, check_names=False)
+    monkeypatch.setattr(access, "tls_settings", lambda: tls)
+    assert access.of_librdkafka() == {
+        "security.protocol": "SSL",
+        "ssl.ca.location": "ca.pem",
+        "ssl.certificate.pem": store,
+        "ssl.key.pem": store,
+        "ssl.endpoint.identification.algorithm": "none",
     }

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from types import SimpleNamespace
 
+import click
 import pytest
 from click.testing import CliRunner
 
@@ -13,8 +14,8 @@ from dev.support.fake_broker import FakeCluster
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
-from pegel_bench import cli
-from pegel_bench.cli import load_runs
+from pegel_bench import cli, targets
+from pegel_bench.cli import load_runs, running
 from pegel_bench.limits import Limits
 from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.result import Row
@@ -57,7 +58,7 @@ def planned(monkeypatch):
         ("--producers 7", "producers", 7, "pegel"),
         ("--groups 7", "groups", 7, "pegel"),
         ("--batch-records 7", "batch_records", 7, "raw"),
-        ("--batch-bytes 900", "batch_records", 7, "raw"),
+        ("--batch-bytes 900 --client raw", "batch_records", 7, "raw"),
         ("--connections 7", "connections", 7, "raw"),
         ("--payload json", "json_values", True, "raw"),
         ("--find-rate --max-p99-ms 5 --rate 7", "rate", 7, "raw"),
@@ -107,6 +108,8 @@ def test_only_latency_counts_its_rate_in_requests(planned):
         ("end-to-end --keys 5 --connections 2", "--connections has no effect"),
         ("end-to-end --records 5 --connections 2", "without --in-flight"),
         ("latency --mode one --producers 2", "a single producer"),
+        ("throughput --acks all --client-set acks=0", "contradicts --acks"),
+        ("throughput --client-set request.required.acks=-1", "contradicts --acks"),
     ],
 )
 def test_a_meaningless_combination_is_refused_with_the_reason(planned, line, said):
@@ -235,6 +238,7 @@ def test_a_wrong_setting_is_blamed_on_its_file_unless_an_option_overrides_it(pla
     ("line", "hint", "remedy"),
     [
         ("end-to-end --records 9", "backlog", "--rate 5"),
+        ("acks --batch-records 5 --client pegel", "merges records", "--client raw"),
         ("acks --delay-ms 20", "small batches", "--batch-bytes 1MB"),
         ("latency --delay-ms 20 --compare kafka", "queue up in Kafka", "--client pegel"),
     ],
@@ -247,10 +251,10 @@ def test_a_load_that_is_easily_misread_says_so(planned, line, hint, remedy):
 @pytest.mark.parametrize(
     ("line", "code"),
     [
-        ("end-to-end --batch-bytes 1MB", 2),
+        ("end-to-end --batch-bytes 1MB --client raw", 2),
         ("throughput --client raw --rate 1000,50000", 2),
         ("throughput --client pegel --rate 10 --batch-records 100", 2),
-        ("end-to-end --batch-bytes 1MB --client pegel", 0),
+        ("end-to-end --batch-bytes 1MB", 0),
         ("end-to-end --rate 0.1", 0),
         ("throughput --client raw --rate 50000", 0),
     ],
@@ -270,3 +274,49 @@ def test_the_batches_of_a_mode_do_not_depend_on_the_other_modes(planned: Plan) -
 
 def test_a_last_request_that_is_not_full_takes_only_its_share_of_the_time() -> None:
     assert ProduceLoad(records=1500, batch_records=1000, rate=1.0).scheduled_seconds(2) == 1.5
+
+
+@pytest.mark.parametrize("preset", ["throughput", "latency", "end-to-end"])
+def test_at_a_fixed_rate_the_size_of_a_batch_is_only_a_limit(planned, preset):
+    found = planned(f"{preset} --mode open --rate 100 --batch-bytes 16KiB")
+    (load,) = found.loads
+    assert (found.setup["drivers"], load.rate) == ("pegel", 100)
+    assert (load.batch_records, load.batch_bytes) == (1, 16384)
+
+
+def test_librdkafka_may_be_given_the_ack_mode_that_is_measured(planned):
+    assert planned("throughput --acks all --client-set acks=-1").code == 0
+
+
+def test_the_size_of_a_record_may_have_a_unit(planned):
+    assert planned("throughput --record-bytes 1KB,2KiB").setup["record_bytes"] == [1000, 2048]
+    assert "commas separate the values" in planned("throughput --record-bytes 1,000B").output
+
+
+def test_a_file_for_the_connection_points_to_the_option_for_a_producer(planned, tmp_path):
+    (path := tmp_path / "file").write_text("bootstrap.servers=127.0.0.1:1\nlinger.ms=5\n")
+    assert f"give {path} to --producer-config" in planned(f"throughput -F {path}").about
+    assert "--producer-config" not in planned(f"throughput --producer-config {path}").about
+
+
+def test_advice_names_the_file_that_has_the_address(tmp_path):
+    def refusal(*words):
+        line = ["throughput", "--delay-ms", "1", "-F", str(path), *words]
+        return " ".join(CliRunner().invoke(cli.bench, line).output.split())
+
+    (path := tmp_path / "file").write_text("bootstrap.servers=127.0.0.1:1\n")
+    assert f"leave bootstrap.servers in {path} out" in refusal()
+    assert "leave --bootstrap out" in refusal("-b", "127.0.0.1:2")
+
+
+def test_a_broker_that_is_down_may_get_replicas_but_does_not_count_as_in_sync(monkeypatch):
+    def chosen(replication=None, min_insync=None):
+        options = SimpleNamespace(replication=replication, min_insync=min_insync)
+        return running._replication(options, [SimpleNamespace(brokers_down=[3])])
+
+    monkeypatch.setattr(targets, "broker_count", lambda _: 2)
+    assert (chosen(), chosen(3)) == ((2, 2), (3, 2))
+    with pytest.raises(click.BadParameter, match="number of brokers, 3"):
+        chosen(4)
+    with pytest.raises(click.BadParameter, match="number of running brokers, 2"):
+        chosen(3, 3)

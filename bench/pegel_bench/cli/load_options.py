@@ -29,7 +29,10 @@ class _Rate(Number):
 
 class _Records(Shared, heading="Records and batches"):
     record_bytes: list[int] = option(
-        type=ListOf(RECORD_BYTES), default=100, metavar="N,…", help="Sizes of the values."
+        type=ListOf(RECORD_BYTES, has_units=True),
+        default=100,
+        metavar="N,…",
+        help="Sizes of the values.",
     )
     payload: str = option(
         type=click.Choice(["random", "json"]),
@@ -48,8 +51,8 @@ class _Records(Shared, heading="Records and batches"):
     )
     batch_bytes: int | None = option(
         type=Bytes(min=1),
-        help="Size of each batch. At a fixed rate, Pegel's client takes this as the limit, and "
-        "sends what has arrived within --linger-ms.",
+        help="Size of each batch. At a fixed rate, this is only a limit: Pegel's client sends "
+        "what has arrived within --linger-ms.",
     )
     batch_records: int | None = option(
         type=WholeNumber(min=1), help="Records that are sent together, instead of --batch-bytes."

@@ -10,11 +10,13 @@ import click
 
 from pegel.errors import PegelError
 from pegel_bench.cli.arguments import flag_of
+from pegel_bench.cli.kafka_options import PRODUCER_SETTINGS
 from pegel_bench.cli.load_options import STEP_SECONDS, STEP_WARM_UP, UNLIMITED, LoadOptions
 from pegel_bench.load.payloads import payloads_in
 from pegel_bench.load.spec import records_in
 from pegel_bench.load.values import JSON_BYTES_MIN
 from pegel_bench.options import ACKS, check_drivers, check_processes, choices, given
+from pegel_tools.cli.command_config import chosen_properties
 
 Preset = Literal["acks", "throughput", "latency", "end-to-end"]
 
@@ -67,6 +69,7 @@ class LoadPlan:
         self._check_effects()
         self._check_counts()
         self._check_pace()
+        self.about += self._effects_on_batches()
         if options.delay_ms and "all" in self.acks:
             self.about += self._effects_of_delay()
         has_bars = options.find_rate or (preset == "acks" and self.modes == ["open"])
@@ -176,6 +179,17 @@ class LoadPlan:
             yield "--acks 0"
         if self.preset == "throughput" and self.rates and not self.options.find_rate:
             yield "--rate"
+        # As in Kafka, the size is then only a limit, but the raw client always fills its batches.
+        is_paced = "open" in self.modes and not (self.has_two_loads or self.options.find_rate)
+        if is_paced and given("batch_bytes"):
+            yield "--batch-bytes"
+
+    def _effects_on_batches(self) -> Iterator[str]:
+        """Yield the reasons why the batches may not be those that the user expects."""
+        if given("batch_records") and "pegel" in self.clients:
+            yield "Pegel's client merges records that wait: only --batch-bytes limits its batches"
+        if (file := chosen_properties()) and file.unused.keys() & PRODUCER_SETTINGS:
+            yield f"to use the producer's settings too, give {file.path} to --producer-config"
 
     def _effects_of_delay(self) -> Iterator[str]:
         """Yield the limits of this load that a user could take for limits of the cluster."""
@@ -196,6 +210,10 @@ class LoadPlan:
                 "librdkafka is not one of raw, pegel, the clients that pace and time their "
                 "requests: it measures only the throughput under full load"
             )
+        for name in options.client_settings.keys() & {"acks", "request.required.acks"}:
+            # The setting would override the mode with which each row is labelled.
+            if choices(options.client_settings[name], ACKS, "--acks") != self.acks:
+                raise click.UsageError(f"--client-set {name} contradicts --acks: give only --acks")
         for name in filter(given, _NOT_LIBRDKAFKA):
             raise click.UsageError(
                 f"{flag_of(name)} needs --client pegel: librdkafka runs as a single producer, "

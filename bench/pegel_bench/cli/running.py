@@ -240,17 +240,23 @@ def _replication(options: Shared, found: list[Target]) -> tuple[int, int]:
     """As requested, or what every target supports. Raises PegelError: unreachable."""
     from pegel_bench.targets import broker_count
 
-    brokers = [broker_count(target) for target in found]
-    replication = options.replication or min(3, *brokers)
-    if replication > min(brokers):
+    running = [broker_count(target) for target in found]
+    replication = options.replication or min(3, *running)
+    # Brokers that are down get replicas too, so a cluster can be measured with a short ISR.
+    brokers = min(count + len(t.brokers_down) for count, t in zip(running, found, strict=True))
+    if replication > brokers:
         raise click.BadParameter(
-            f"must not exceed the number of running brokers, {min(brokers)}",
-            param_hint="--replication",
+            f"must not exceed the number of brokers, {brokers}", param_hint="--replication"
         )
     min_insync = options.min_insync or min(2, replication)
     if min_insync > replication:
         raise click.BadParameter(
             f"must not exceed the replication factor, {replication}", param_hint="--min-insync"
+        )
+    if min_insync > min(running):
+        raise click.BadParameter(
+            f"must not exceed the number of running brokers, {min(running)}",
+            param_hint="--min-insync",
         )
     return replication, min_insync
 

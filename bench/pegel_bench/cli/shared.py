@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from pegel_bench.cli.arguments import Options, option
-from pegel_bench.cli.units import Seconds
+from pegel_bench.cli.units import Bytes, Seconds
 from pegel_bench.options import (
     DRIVERS,
     METRICS_PORT,
@@ -28,7 +28,7 @@ from pegel_tools.cli.value_types import SECONDS, Number, WholeNumber
 if TYPE_CHECKING:
     from pegel_bench.load.spec import ProduceLoad
 
-RECORD_BYTES = WholeNumber(1, 16_000_000)
+RECORD_BYTES = Bytes(1, 16_000_000)
 # As between continents; the brokers' default timeouts are not meant for more.
 _DELAY_MS_MAX = 100
 # These choose what is shown, so they are no part of a report's set-up.

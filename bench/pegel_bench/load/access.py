@@ -16,6 +16,7 @@ from pegel.cluster.network.sasl import authenticate
 from pegel.protocol.codec import decode_response, encode_request
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.schema import Message
+from pegel.runtime.certificates import is_pem
 from pegel.security.credentials import Credentials, OAuthBearer, PasswordCredentials
 from pegel.security.tls import Tls
 from pegel_bench.load.encryption import encrypted, tls_settings
@@ -55,13 +56,14 @@ def of_librdkafka() -> dict[str, Any]:
     protocol = ("SASL_" if who else "") + ("SSL" if tls else "PLAINTEXT")
     settings: dict[str, Any] = {"security.protocol": protocol}
     if tls is not None:
-        given = {
-            "ssl.ca.location": tls.ca,
-            "ssl.certificate.location": tls.certificate,
-            "ssl.key.location": tls.key or tls.certificate,
-            "ssl.key.password": tls.key_password,
-        }
-        settings |= {name: value for name, value in given.items() if value}
+        given = {"ca": tls.ca, "certificate": tls.certificate, "key": tls.key or tls.certificate}
+        for name, value in given.items():
+            if value:  # Key stores arrive as text, because librdkafka cannot read every format.
+                settings[f"ssl.{name}.{'pem' if is_pem(value) else 'location'}"] = value
+        if tls.key_password:
+            settings["ssl.key.password"] = tls.key_password
+        if not tls.check_names:
+            settings["ssl.endpoint.identification.algorithm"] = "none"
     if who is not None:
         settings["sasl.mechanism"] = who.mechanism
     if isinstance(who, PasswordCredentials):
