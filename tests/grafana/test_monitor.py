@@ -14,7 +14,7 @@ import tempfile
 import threading
 import urllib.request
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -121,6 +121,25 @@ def test_containers_keep_a_history_and_use_another_alertmanager(tmp_path, docker
     assert volume["source"] == f"{tmp_path}/a: $$b"
     assert f"--storage.tsdb.path={volume['target']}" in prometheus["command"]
     assert prometheus["user"].startswith(f"{(tmp_path / 'a: $b').stat().st_uid}:")
+
+
+@pytest.mark.usefixtures("stopped_cluster")
+def test_the_path_of_the_alertmanagers_api_is_not_doubled(tmp_path):
+    url = "http://127.0.0.1:7/team/api/v2/alerts"
+    assert run("--compose", "out", "--alertmanager", url).exit_code == 0
+    assert 'path_prefix: "/team"' in (tmp_path / "out" / configuration.PROMETHEUS_FILE).read_text()
+
+
+def test_only_one_monitor_at_a_time_uses_a_history(tmp_path, monkeypatch):
+    def monitor():
+        return run("--node", "127.0.0.1:2", "--history", str(tmp_path / "history"))
+
+    for name in "prometheus_program", "_check_running", "_run":
+        monkeypatch.setattr(command, name, Mock())
+    with closing(command._lock_history(tmp_path / "history")):
+        assert "another `pegel monitor` uses" in monitor().output
+        command._run.assert_not_called()
+    assert monitor().exit_code == 0
 
 
 def test_the_exporter_gets_the_client_properties(tmp_path, monkeypatch):

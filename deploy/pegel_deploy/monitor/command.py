@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import platform
+import re
 import shlex
 import shutil
 import signal
@@ -21,6 +22,7 @@ from urllib.parse import urlsplit
 import click
 from click.core import ParameterSource
 
+from pegel.runtime.disk import Lock, LockedError, RealDisk
 from pegel.runtime.encryption import speaks_tls
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.network import RealNetwork
@@ -81,7 +83,9 @@ def _url(_context: click.Context, _option: click.Parameter, text: str | None) ->
         url = urlsplit(text if "://" in text else f"http://{text}")
         is_plain = url.hostname and url.port != 0 and url.username is None and " " not in text
         if url.scheme in {"http", "https"} and is_plain:
-            return f"{url.scheme}://{url.netloc}{url.path.rstrip('/')}"
+            # Prometheus adds the path of the API itself.
+            prefix = re.sub(r"/api/v\d(/alerts)?$", "", url.path.rstrip("/"))
+            return f"{url.scheme}://{url.netloc}{prefix}"
     raise click.BadParameter("give HOST:PORT, or an http or https URL without a password")
 
 
@@ -202,7 +206,24 @@ def monitor(
     for name, port in ports.items():
         if chosen[name] != port:
             click.echo(f"pegel: port {port} is in use, so {name} gets another one", err=True)
-    _run(cluster, chosen, history.absolute() if history else None)
+    if history is None:
+        _run(cluster, chosen)
+        return
+    with closing(_lock_history(history)):
+        _run(cluster, chosen, history.absolute())
+
+
+def _lock_history(history: Path) -> Lock:
+    """Debian's Prometheus takes no lock by default, and two of them would damage the history."""
+    try:
+        history.mkdir(parents=True, exist_ok=True)
+        return RealDisk().lock(str(history / "pegel-monitor.lock"))
+    except LockedError:
+        raise MonitorError(
+            f"another `pegel monitor` uses {history}: stop it, or give --history another folder"
+        ) from None
+    except OSError as error:
+        raise MonitorError(f"{history} cannot be used: {error.strerror}") from None
 
 
 def _local_cluster(directory: Path) -> Cluster:

@@ -5,6 +5,7 @@ import random
 
 import pytest
 
+from pegel import AsyncClient
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.types import TopicPartition
@@ -57,6 +58,31 @@ async def test_the_list_appears_without_a_right_or_a_coordinator():
         assert (code, [(g["group"], g["lag"]) for g in found["groups"]]) == (0, [("g", None)])
         assert [one["cause"] for one in found["unchecked"]] == ["failed", "denied"]
         assert "could not check the groups: __consumer_offsets-0 is offline" in err
+
+
+@pytest.mark.process
+async def test_a_lag_that_lacks_a_partition_is_shown_as_a_lower_bound():
+    async with fake_cluster() as cluster:
+        cluster.add_topic("t", 2)
+        async with AsyncClient(cluster.bootstrap) as client:
+            await client.send_many("t", [b"x"] * 5, partition=0)
+        cluster.group("g").offsets.update({TopicPartition("t", p): (0, -1, "") for p in (0, 1)})
+        assert " 5 " in (await pegel(cluster, "groups", "list"))[1]
+        cluster.move("t", 1, -1)
+        assert " 5+ " in (await pegel(cluster, "groups", "list"))[1]
+        (group,) = json.loads((await pegel(cluster, "groups", "list", "--json"))[1])["groups"]
+        assert (group["lag"], group["lag_is_partial"]) == (5, True)
+        _, out, _ = await pegel(cluster, "groups", "list", "--topic", "typo")
+        assert out == "no group is known to read typo\n"
+
+
+@pytest.mark.process
+async def test_a_reset_says_if_the_group_is_new():
+    async with node_and_commands() as (client, run):
+        await _fill(client)
+        for is_new in True, False:
+            done = await run("groups reset-offsets typo --from-group g --execute")
+            assert ("group typo had no offsets" in done.out) == is_new
 
 
 @pytest.mark.process

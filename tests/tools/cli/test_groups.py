@@ -439,4 +439,5 @@ def test_the_values_of_a_description(command) -> None:
         "assignor": "range",
         "coordinator": 2,
         "lag": 4,
+        "lag_is_partial": False,
     }

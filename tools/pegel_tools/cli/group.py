@@ -43,7 +43,8 @@ class Group(click.Group):
     """Describes each command with a whole sentence, on two lines if necessary.
 
     Args:
-        hints: what to do instead, for commands that people expect but that do not exist.
+        hints: what to do instead, for commands that people expect but that do not exist. A key
+            such as "grow --dry-run" is for an option that one of the group's commands lacks.
     """
 
     def __init__(self, *args: Any, hints: Mapping[str, str] = {}, **attributes: Any) -> None:
@@ -60,6 +61,15 @@ class Group(click.Group):
         except click.NoSuchOption as error:
             if advice := self._advice(error.option_name, ctx, words):
                 raise click.UsageError(advice, ctx) from None
+            raise
+
+    def invoke(self, ctx: click.Context) -> Any:
+        try:
+            return super().invoke(ctx)
+        except click.NoSuchOption as error:
+            option = error.option_name
+            if hint := self._hints.get(f"{ctx.invoked_subcommand} {option}"):
+                raise click.UsageError(f"No such option {option!r}. {hint}", error.ctx) from None
             raise
 
     def _advice(self, option: str, ctx: click.Context, words: list[str]) -> str:

@@ -47,6 +47,13 @@ _STATES = (
     "Reconciling",
 )
 _COLORS = {"Stable": "green", "Empty": "yellow", "Dead": "red"}
+_HINTS = {
+    "delete --dry-run": "`pegel groups describe NAME` shows what would be deleted, and "
+    "`pegel groups export-offsets NAME` saves the offsets.",
+    "configs --dry-run": "This command makes its change at once, and --unset takes it back.",
+    "reset-offsets --export": "`pegel groups export-offsets NAME` writes the current offsets.",
+    "reset-offsets --all-topics": "Leave it out: by default, all of the group's topics are reset.",
+}
 _topic_filter = partial(
     click.option, "--topic", "topics", multiple=True, metavar="NAME", callback=checked_topics
 )
@@ -80,7 +87,7 @@ def _known_states(
     return tuple(spelt[state.lower()] for state in given)
 
 
-@click.group(cls=Group)
+@click.group(cls=Group, hints=_HINTS)
 def groups() -> None:
     """Inspect consumer groups and share groups, change their offsets and settings.
 
@@ -136,12 +143,12 @@ async def list_groups(
         documents = [{**row, "member_count": row["members"]} for row in rows]
         print_json({"groups": documents, "unchecked": gaps.document()})
     elif rows:
-        shown = [
-            row | {"state": _state(row["state"]), "topics": ",".join(row["topics"])} for row in rows
-        ]
-        print_table(list(rows[0]), [list(row.values()) for row in shown], right=(3, 5, 6))
-    elif gaps.found:
+        shown = [_cells(row) for row in rows]
+        print_table(list(shown[0]), [list(row.values()) for row in shown], right=(3, 5, 6))
+    elif any(gap.what == "groups" for gap in gaps.found):
         echo("the other coordinators list none")
+    elif gaps.found and topics:
+        echo(f"no group is known to read {' or '.join(topics)}")
     elif states or topics:
         filters = {"is": states, "reads": topics}
         wanted = [f"{verb} {' or '.join(given)}" for verb, given in filters.items() if given]
@@ -157,6 +164,7 @@ def _summary(group: SurveyedGroup, wanted: Sequence[str]) -> dict[str, Any]:
     if wanted:
         topics = set(matching(wanted, topics))
     described = group.description
+    lags = [lag for tp, lag in group.lags.items() if tp.topic in topics]
     return {
         "group": group.listing.group,
         "state": group.listing.state,
@@ -164,9 +172,18 @@ def _summary(group: SurveyedGroup, wanted: Sequence[str]) -> dict[str, Any]:
         "members": None if described is None else len(described.members),
         "assignor": None if described is None else described.assignor,
         "coordinator": None if described is None else described.coordinator,
-        "lag": total_lag([lag for tp, lag in group.lags.items() if tp.topic in topics]),
+        "lag": total_lag(lags),
+        "lag_is_partial": None in lags,
         "topics": sorted(topics),
     }
+
+
+def _cells(summary: Mapping[str, Any]) -> dict[str, Any]:
+    """A group's row in the table. A lag that lacks some partitions is marked as a lower bound."""
+    cells = {**summary, "state": _state(summary["state"]), "topics": ",".join(summary["topics"])}
+    if cells.pop("lag_is_partial") and cells["lag"] is not None:
+        cells["lag"] = f"{cells['lag']}+"
+    return cells
 
 
 @groups.command()
@@ -401,6 +418,7 @@ def _details(group: GroupDescription, lags: Sequence[PartitionLag]) -> dict[str,
             for lag in lags
         ],
         "lag": total_lag([lag.records for lag in lags]),
+        "lag_is_partial": any(lag.records is None for lag in lags),
     }
 
 
@@ -415,6 +433,8 @@ def _print_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
         total = "lag unknown"
     else:
         total = f"{counted(left, 'record')} behind" if view is None else view.describe_lag(left)
+        if any(lag.records is None for lag in lags):
+            total = f"at least {total}"
     echo(
         f"{group.group}: {group.type} group, {_state(group.state)}{epoch}, "
         f"{counted(len(group.members), 'member')}{assignor}, "

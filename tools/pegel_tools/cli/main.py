@@ -39,11 +39,21 @@ _ORDER = (
     "explain",
 )
 _ALIASES = {"acls": "rights"}
-_HINTS = dict.fromkeys(
-    ("down", "stop"),
-    "To stop `pegel up`, press Ctrl-C in its terminal, or send it SIGTERM. The data stays in its "
-    "--data-dir (by default pegel-data) until you delete that.",
-)
+_HINTS = {
+    **dict.fromkeys(
+        ("down", "stop"),
+        "To stop `pegel up`, press Ctrl-C in its terminal, or send it SIGTERM. The data stays in "
+        "its --data-dir (by default pegel-data) until you delete that.",
+    ),
+    **dict.fromkeys(
+        ("produce -t", "produce --topic", "consume -t", "consume --topic"),
+        "Give the name of the topic without an option.",
+    ),
+    **dict.fromkeys(
+        ("produce -X", "consume -X"),
+        "-F reads the settings for the connection from a file, and --help lists the other options.",
+    ),
+}
 
 
 class _Commands(OpenGroup):

@@ -172,6 +172,8 @@ def report(
         rows.append([tp.topic, tp.partition, known, offset, change])
     columns = ["topic", "partition", "before", "after", "change"]
     print_table(columns, rows, right=(1, 2, 3, 4), keys=2)
+    if not before:  # perhaps its name is mistyped
+        echo(f"group {name} had no offsets so far")
     if executed:
         echo(f"done: group {name} will continue there, in {counted(len(after), 'partition')}")
     elif members:

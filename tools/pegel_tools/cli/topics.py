@@ -81,6 +81,14 @@ _HINTS = {
         "To change the number of replicas, run `pegel topics alter NAME --replication N`. "
         "To choose their brokers, run `pegel topics move`.",
     ),
+    **dict.fromkeys(
+        ("configs --dry-run", "configs --execute", "grow --dry-run", "grow --execute"),
+        "This command makes its change at once. `pegel topics alter --dry-run` previews it.",
+    ),
+    **dict.fromkeys(
+        (f"{command} --topic" for command in ("create", "describe", "alter", "delete")),
+        "Give the names of the topics without an option.",
+    ),
 }
 _ONE_PER_TOPIC = "Print one JSON document, or one per line for several topics."
 _partitions_option = partial(click.option, "-p", "--partitions", type=PARTITIONS)
@@ -217,9 +225,11 @@ async def create(
                 timeout=timeout,
             )
         except TopicExistsError:
-            if not if_not_exists:
-                raise
-            return False
+            if if_not_exists:
+                return False
+            if validate_only and len(names) > 1:
+                fail(f"topic {name} already exists, so none was created; --if-not-exists skips it")
+            raise
         return True
 
     async with connect(bootstrap, timeout) as client:

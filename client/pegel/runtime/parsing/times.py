@@ -64,6 +64,8 @@ def parse_time(text: str, now: datetime, *, past: bool = False) -> int:
         ValueError: it is invalid or ambiguous.
     """
     typed, now_ms = text.strip(), _milliseconds(now)
+    if typed.lower() == "now":
+        return now_ms
     ago = _with_units(_AGO.sub("", typed))
     if ago is not None:
         if ago * 1000 > now_ms:

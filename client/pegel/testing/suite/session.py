@@ -262,7 +262,7 @@ class Session:
         if self._membership is None:
             self._skip(
                 "only Pegel's own brokers can be broken, and --kafka-bootstrap names another "
-                "cluster"
+                "cluster (with `pegel testing`, --bootstrap or -F does)"
             )
 
     def break_node(

@@ -174,3 +174,7 @@ def test_durations_as_people_type_them(text: str, seconds: float) -> None:
 def test_invalid_durations_are_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="not a duration, such as 10"):
         parse_duration(text)
+
+
+def test_now_is_a_time():
+    assert parse_time(" Now", NOW, past=True) == NOW_MS
