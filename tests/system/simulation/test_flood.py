@@ -12,6 +12,7 @@ from dev.simulation.cluster.story import Story, story
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import state_transaction as t
 from pegel.protocol.shared_state import OperationKind
+from pegel_controller.rpc.links import BACK_OFF_MAX
 
 CLIENTS = 30
 
@@ -37,10 +38,21 @@ def _failover(told: Story) -> float:
     return took
 
 
+def _longest_failovers(told: Story, each: int) -> dict[bool, float]:
+    """The longest of at least ``each`` failovers, by whether the active controller died too."""
+    times: dict[bool, list[float]] = {False: [], True: []}
+    while min(map(len, times.values())) < each:
+        assert sum(map(len, times.values())) < 10 * each, times
+        # Until the controllers have reconnected to the last victim, an election needs its timeout.
+        told.pass_time(2 * BACK_OFF_MAX)
+        times[told.leader == told.cluster.active_controller()].append(_failover(told))
+    return {with_controller: max(seconds) for with_controller, seconds in times.items()}
+
+
 @pytest.mark.nightly
 def test_an_election_takes_as_long_while_everybody_changes_shared_state() -> None:
     with story() as told:
-        quiet = [_failover(told) for _ in range(3)]
+        quiet = _longest_failovers(told, 4)
         answers: dict[int, int] = dict.fromkeys((0, ErrorCode.THROTTLING_QUOTA_EXCEEDED), 0)
         ends = False
 
@@ -58,9 +70,10 @@ def test_an_election_takes_as_long_while_everybody_changes_shared_state() -> Non
         tasks = [told.loop.start(flood(number)) for number in range(CLIENTS)]
         while not answers[ErrorCode.THROTTLING_QUOTA_EXCEEDED]:
             told.pass_time(0.05)
-        flooded = [_failover(told) for _ in range(3)]
+        flooded = _longest_failovers(told, 2)
         ends = True
         while not all(task.done() for task in tasks):
             told.pass_time(0.1)
         assert answers[0] > 200
-        assert sorted(flooded)[1] < 1.5 * sorted(quiet)[1] + 0.005, (quiet, flooded, answers)
+        for kind, seconds in flooded.items():
+            assert seconds < 1.5 * quiet[kind] + 0.005, (quiet, flooded, answers)
