@@ -75,7 +75,8 @@ def apache_kafka() -> Iterator[str]:
 def test_guide_with_apache_kafka(name: str, apache_kafka: str) -> None:
     page = (PAGES / "guides" / f"{name}.md").read_text()
     page = page.partition("## Declare topics")[0]  # that is an option of Pegel's brokers
-    page = page.replace(" --replication 3 --config min.insync.replicas=2", "")  # on one broker
+    page = page.replace(" --replication 3 --set min.insync.replicas=2", "")  # on one broker
+    page = re.sub(r"\$ pegel topics move .*\n", "", page)  # which needs other brokers
     page = re.sub(r"\$ pegel cluster events .*\n", "", page)  # Kafka keeps no history
     with Reader(apache_kafka) as reader:
         for step in steps(page):
