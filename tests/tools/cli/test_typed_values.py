@@ -46,6 +46,7 @@ UNDERSTOOD: dict[str, dict[str, Any]] = {
     },
     "address": {"[::1]:9092": ("::1", 9092), "broker-1:0": ("broker-1", 0), "a.:1": ("a.", 1)},
 }
+WITH_UNITS = {"--batch-bytes", "--fetch-bytes", "--record-bytes"}
 # Their times lead to where a group goes on, to what is deleted or restored: none is yet to come.
 PAST = {
     ("groups", "reset-offsets", "--to-time"),
@@ -73,7 +74,7 @@ def test_invalid_values_are_rejected_by_every_option(kind: str) -> None:
     assert found
     for _, command, parameter in found:
         for text in REFUSED[kind]:
-            if text == "10MB" and parameter.opts[0] in {"--batch-bytes", "--fetch-bytes"}:
+            if text == "10MB" and parameter.opts[0] in WITH_UNITS:
                 continue  # these sizes take a unit
             with pytest.raises(click.BadParameter) as caught:
                 _read(command, parameter, text)
