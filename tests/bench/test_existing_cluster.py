@@ -59,9 +59,11 @@ def test_an_applications_load_is_announced_measured_and_removed(cluster, client,
         "end-to-end --acks 0,1,all --records 60 --producers 2 --keys 9 --groups 2 --members 2 "
         f"--payload-file {tmp_path}/values"
     )
-    assert said.splitlines()[1] == "using --client pegel, because of --records"
-    assert f"from PEGEL_BOOTSTRAP: Pegel at {cluster.bootstrap}" in said.splitlines()[2]
-    assert "values: 2, with 7 bytes on average" in said
+    pace, values, driver, target, *_ = said.splitlines()
+    assert "latencies include the backlog" in pace
+    assert "values: 2, with 7 bytes on average" in values
+    assert driver == "using --client pegel, because of --records"
+    assert f"from PEGEL_BOOTSTRAP: Pegel at {cluster.bootstrap}" in target
     assert "unknown" not in said
     assert [row["figures"]["acknowledged"] for row in rows] == [0, 60, 60]
     for row in rows:
