@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from dev.support.fake_apis import HANDLERS
 from dev.support.fake_broker import FakeBroker, Fault
 from dev.support.fake_state import FakeTopic
 from pegel import AsyncClient
@@ -23,6 +24,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import (
     BatchIndexAndErrorMessage,
     PartitionProduceResponse,
+    ProduceRequest,
     ProduceResponse,
     TopicProduceResponse,
 )
@@ -267,9 +269,15 @@ async def test_a_copy_into_too_few_partitions_names_the_ways_out() -> None:
 @pytest.mark.ci
 @pytest.mark.process
 async def test_lines_that_were_refused_before_the_append_are_not_in_doubt() -> None:
+    def refuse_and_stop(broker, message, version):
+        # A retry that is in flight when the timeout expires would rightly be in doubt.
+        asyncio.get_running_loop().call_soon(broker.stop)
+        error = ErrorCode.NOT_ENOUGH_REPLICAS
+        return HANDLERS[ApiKey.PRODUCE](cluster, broker.node_id, message, version, error=error)
+
     async with fake_cluster() as cluster:
         cluster.add_topic("t")
-        cluster.script(ApiKey.PRODUCE, *[ErrorCode.NOT_ENOUGH_REPLICAS] * 999)
+        cluster.script(ApiKey.PRODUCE, refuse_and_stop)
         code, _, err = await pegel(cluster, "produce", "t", "--timeout", "2", stdin=b"1\n")
-    assert code == 1
+    assert (code, len(cluster.requests(ProduceRequest))) == (1, 1)
     assert err.endswith("nothing was written\n")
