@@ -27,6 +27,8 @@ class Seconds(Number):
 class Bytes(WholeNumber):
     """``16384``, ``16KiB`` or ``1MB``."""
 
+    name = "bytes"
+
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
         try:
             float(value)  # without a unit, 16.384 must not become 16 bytes

@@ -15,6 +15,7 @@ NO_NUMBER = ("", " ", "x", "1.5", "1e3", "1,000", "10MB", "2d", "0x10", "nan", "
 REFUSED = {
     "integer": NO_NUMBER,
     "integer range": (*NO_NUMBER, "-1", "-99999999999999999999"),
+    "bytes": ("", "x", "-1", "0", "1.5", "1,5MB", "nan", "10Mbit", "-99999999999999999999"),
     "float range": ("", "x", "nan", "inf", "-inf", "1e999", "1,5", "10MB"),
     "percent": ("", "x", "nan", "inf", "-5", "0,25", "25%%"),
     "rate": ("", "x", "-1", "nan", "1e6", "1,5MB", "10Mbit/s", "10MB/h", "99999999999 TB"),
@@ -46,7 +47,6 @@ UNDERSTOOD: dict[str, dict[str, Any]] = {
     },
     "address": {"[::1]:9092": ("::1", 9092), "broker-1:0": ("broker-1", 0), "a.:1": ("a.", 1)},
 }
-WITH_UNITS = {"--batch-bytes", "--fetch-bytes", "--record-bytes"}
 # Their times lead to where a group goes on, to what is deleted or restored: none is yet to come.
 PAST = {
     ("groups", "reset-offsets", "--to-time"),
@@ -74,8 +74,6 @@ def test_invalid_values_are_rejected_by_every_option(kind: str) -> None:
     assert found
     for _, command, parameter in found:
         for text in REFUSED[kind]:
-            if text == "10MB" and parameter.opts[0] in WITH_UNITS:
-                continue  # these sizes take a unit
             with pytest.raises(click.BadParameter) as caught:
                 _read(command, parameter, text)
             assert len(caught.value.message) < 400
