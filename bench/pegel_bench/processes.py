@@ -58,7 +58,7 @@ class ThreadMeter:
 
     @staticmethod
     def is_supported() -> bool:
-        """Only Linux has the file, and only if its kernel keeps these statistics."""
+        """Whether the system reports each thread's time, as most Linux kernels do."""
         return Path("/proc/self/schedstat").exists()
 
     def lap(self) -> tuple[float, float]:

@@ -131,7 +131,10 @@ class LoadPlan:
 
     @property
     def client_forms_batches(self) -> bool:
-        """At a fixed rate. Beside the raw client, which cannot, all clients send full batches."""
+        """Whether the client decides the size of each batch at a fixed rate.
+
+        The raw client cannot, so clients that are compared with it send full batches too.
+        """
         return "raw" not in self.clients and not given("batch_records")
 
     def _read_payloads(self) -> int:
@@ -179,7 +182,7 @@ class LoadPlan:
             yield "--acks 0"
         if self.preset == "throughput" and self.rates and not self.options.find_rate:
             yield "--rate"
-        # As in Kafka, the size is then only a limit, but the raw client always fills its batches.
+        # At a fixed rate, --batch-bytes is only a limit, which the raw client cannot honour.
         is_paced = "open" in self.modes and not (self.has_two_loads or self.options.find_rate)
         if is_paced and given("batch_bytes"):
             yield "--batch-bytes"

@@ -37,7 +37,7 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
 
 
 def _batch_bytes(spec: ProduceLoad) -> int:
-    # These values have the mean size, because a drawn call may be much smaller than the others.
+    # Use values of the mean size: random lines of a payload file may be much shorter.
     call = [bytes(spec.record_bytes)] * spec.batch_records
     call_bytes = sum(record_sizes(call, None, None))
     if not spec.batch_bytes:

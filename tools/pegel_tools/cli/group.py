@@ -22,7 +22,7 @@ def was_typed(ctx: click.Context | None, name: str | None) -> bool:
 
 
 def _inherited_arguments(group: click.Context, command: click.Command | None) -> list[str]:
-    """Repeat a group's connection options, or its command would act on the default cluster."""
+    """Return the connection options that were typed before a subcommand, to pass them on."""
     return [
         f"{option.opts[-1]}={group.params[option.name]}"
         for option in (command.params if command else ())
