@@ -18,7 +18,7 @@ from dev.measure.figures.catalogue import FIGURES, LARGE_MOVE, SECTIONS, SINGLE_
 from dev.measure.figures.kafka_tools import consumer_rate, producer_rate
 from dev.measure.figures.machine import OtherLoad
 from dev.measure.figures.measuring import PARTS, SteadyBench
-from dev.measure.figures.result import IncompleteError, Result, Run, values_of
+from dev.measure.figures.result import IncompleteError, Result, Run, improves, values_of
 from pegel.errors import PegelError
 from pegel_bench.bench import Watcher
 from pegel_bench.fleet import Interrupt
@@ -78,6 +78,17 @@ def test_the_result_file_has_five_rounds_of_whole_tables_from_a_quiet_machine():
         lengths = {len(values) for rounds in run.figures.values() for values in rounds.values()}
         assert lengths == {run.rounds}
         assert not OtherLoad(run.other_programs, run.stolen, run.other_programs_peak).objection()
+
+
+def test_no_published_system_was_still_getting_faster():
+    figures = Result.read().figures
+    rising = [
+        (key, system)
+        for key, rounds in figures.items()
+        for system, values in rounds.items()
+        if improves(BY_KEY[key], values)
+    ]
+    assert rising == []
 
 
 def test_each_table_is_measured_by_one_part():
@@ -194,6 +205,10 @@ def test_only_a_clear_advantage_counts_as_a_win():
     ]
 
 
+def test_the_tally_gives_only_reasons_for_a_tie_that_occur():
+    assert tables.tally(result_with()).endswith(f"the medians are about equal ({len(FIGURES)}).")
+
+
 def test_the_time_for_a_rebuild_follows_from_pegels_moves():
     result = result_with(**{SINGLE_MOVE.key: ([42.0], [1.0]), LARGE_MOVE.key: ([6.0], [1.0])})
     page = tables.fill("<!-- figures: rebuild -->\n<!-- end -->", result)
@@ -219,15 +234,6 @@ def test_rounds_that_differ_widely_give_no_ratio(ours, verdict):
     text = tables.table([BY_KEY["start"]], result_with(start=(ours, [400.0, 410.0, 420.0])))
     assert f"| {verdict};" in text
     assert "×" not in text
-
-
-@pytest.mark.parametrize(
-    ("ours", "verdict"), [(300.0, "undecided"), (80.0, "**at least 2.0 × slower**")]
-)
-def test_stored_rounds_of_a_kafka_that_got_faster_give_no_win(ours, verdict):
-    result = result_with(read=([ours], [115.0, 123.0, 160.0, 172.0, 180.0]))
-    assert f"| {verdict}; Kafka was still warming up |" in tables.table([BY_KEY["read"]], result)
-    assert "wins 0" in tables.tally(result)
 
 
 def test_our_client_is_compared_with_the_better_of_the_others():

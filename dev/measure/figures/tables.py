@@ -19,7 +19,7 @@ from dev.measure.figures.catalogue import (
     Figure,
 )
 from dev.measure.figures.method import method
-from dev.measure.figures.result import PEGEL, Result, improves
+from dev.measure.figures.result import PEGEL, Result
 from pegel_bench.result import summarize
 
 # Medians that differ by less than this factor count as equal.
@@ -33,13 +33,20 @@ _INCLUDED = re.compile(r"(<!-- figures: ([\w-]+) -->\n).*?(<!-- end -->)", re.S)
 
 
 class _Outcome(Enum):
-    """How Pegel does in a comparison. The three in the middle are ties."""
+    """How Pegel does in a comparison."""
 
     WIN = auto()
     OVERLAPPING = auto()
     EQUAL = auto()
     UNDECIDED = auto()
     LOSS = auto()
+
+
+_TIES = {
+    _Outcome.EQUAL: "the medians are about equal",
+    _Outcome.OVERLAPPING: "the ranges overlap",
+    _Outcome.UNDECIDED: "the rounds vary too much to decide",
+}
 
 
 def fill(page: str, result: Result) -> str:
@@ -63,14 +70,13 @@ def _summary(result: Result) -> str:
 def tally(result: Result) -> str:
     """Count the wins, ties and losses, and name every loss with a link to its table."""
     counts = Counter(_outcome(figure, result) for figure in _measured(FIGURES, result))
-    ties = counts.total() - counts[_Outcome.WIN] - counts[_Outcome.LOSS]
+    ties = sum(counts[outcome] for outcome in _TIES)
     text = (
         f"Of the [{counts.total()} published comparisons]({_PAGE}), Pegel "
-        f"**wins {counts[_Outcome.WIN]}, ties {ties} and loses {counts[_Outcome.LOSS]}**.\n"
-        f"In a tie, the medians are about equal ({counts[_Outcome.EQUAL]}), the ranges overlap "
-        f"({counts[_Outcome.OVERLAPPING]}), or the rounds vary too much to decide "
-        f"({counts[_Outcome.UNDECIDED]})."
+        f"**wins {counts[_Outcome.WIN]}, ties {ties} and loses {counts[_Outcome.LOSS]}**."
     )
+    if reasons := [f"{why} ({counts[tie]})" for tie, why in _TIES.items() if counts[tie]]:
+        text += f"\nIn a tie, {', or '.join(reasons)}."
     losses = Counter(
         f"[{figure.phrase or figure.title}]({_PAGE}#{SECTIONS[name]})"
         for name, figures in TABLES.items()
@@ -89,8 +95,6 @@ def tally(result: Result) -> str:
 def _outcome(figure: Figure, result: Result) -> _Outcome:
     if _loses(figure, result):
         return _Outcome.LOSS
-    if _was_other_cold(figure, result):
-        return _Outcome.UNDECIDED
     if _is_unsteady(figure, result):
         return _Outcome.UNDECIDED if _overlap(figure, result) else _Outcome.WIN
     if advantage(figure, result) < EQUAL_BELOW:
@@ -137,11 +141,6 @@ def _is_unsteady(figure: Figure, result: Result) -> bool:
     return any(max(rounds) >= UNSTEADY_FROM * min(rounds) for rounds in _compared(figure, result))
 
 
-def _was_other_cold(figure: Figure, result: Result) -> bool:
-    """``make figures`` refuses such rounds, but the result file may have older ones."""
-    return improves(figure, _compared(figure, result)[1])
-
-
 def advantage(figure: Figure, result: Result) -> float:
     """The ratio of the medians; above 1 if Pegel's is better."""
     ours, theirs = _compared(figure, result)
@@ -171,12 +170,7 @@ def _cell(values: Sequence[float]) -> str:
 def _verdict(figure: Figure, result: Result) -> str:
     ratio, is_unsteady = advantage(figure, result), _is_unsteady(figure, result)
     no_ratio = "the rounds vary too much for a ratio"
-    is_cold, cold = _was_other_cold(figure, result), "Kafka was still warming up"
     match _outcome(figure, result):
-        case _Outcome.UNDECIDED if is_cold:
-            return f"undecided; {cold}"
-        case _Outcome.LOSS if is_cold:
-            return f"**at least {_number(1 / ratio)} × {figure.worse}**; {cold}"
         case _Outcome.WIN if is_unsteady:
             return f"{figure.better} in every round; {no_ratio}"
         case _Outcome.WIN:
