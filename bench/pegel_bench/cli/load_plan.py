@@ -131,9 +131,9 @@ class LoadPlan:
 
     @property
     def client_forms_batches(self) -> bool:
-        """Whether the client decides the size of each batch at a fixed rate.
+        """Whether, in a load with a fixed rate, the client groups records into batches itself.
 
-        The raw client cannot, so clients that are compared with it send full batches too.
+        The raw client sends only full batches. In a run that includes it, so do all clients.
         """
         return "raw" not in self.clients and not given("batch_records")
 
@@ -182,7 +182,8 @@ class LoadPlan:
             yield "--acks 0"
         if self.preset == "throughput" and self.rates and not self.options.find_rate:
             yield "--rate"
-        # At a fixed rate, --batch-bytes is only a limit, which the raw client cannot honour.
+        # At a fixed rate, --batch-bytes is an upper limit, and a batch may be sent before it is
+        # full. The raw client sends only full batches.
         is_paced = "open" in self.modes and not (self.has_two_loads or self.options.find_rate)
         if is_paced and given("batch_bytes"):
             yield "--batch-bytes"

@@ -37,7 +37,8 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
 
 
 def _batch_bytes(spec: ProduceLoad) -> int:
-    # Use values of the mean size: random lines of a payload file may be much shorter.
+    # Compute the size from placeholders of the mean record size. A sample of a payload file's
+    # lines could be much shorter than the mean, and would make the limit too small.
     call = [bytes(spec.record_bytes)] * spec.batch_records
     call_bytes = sum(record_sizes(call, None, None))
     if not spec.batch_bytes:
