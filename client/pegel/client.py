@@ -194,8 +194,7 @@ class AsyncClient:
     async def _close(self) -> None:
         self._closed = True
         for reader in self._readers:
-            if isinstance(reader, Consumer):
-                reader._on_closing()
+            reader._on_closing()
         async with AsyncExitStack() as last_first:
             last_first.push_async_callback(self._cluster.close)
             if self._heartbeat_runner is not None:
@@ -204,13 +203,13 @@ class AsyncClient:
             last_first.push_async_callback(self._close_together)
             for reader in list(self._readers):
                 if reader._has_hooks:  # which run in the caller's task, and may use producers
-                    last_first.push_async_callback(reader.close)
+                    last_first.push_async_callback(reader._close_with_client)
 
     async def _close_together(self) -> None:
         # Producers come first, because their errors matter most.
         parts = [producer._close_with_client() for producer in list(self._producers)]
         parts.append(unclosed.close_dropped(self._cluster))
-        parts += [reader.close() for reader in list(self._readers)]
+        parts += [one._close_with_client() for one in list(self._readers) if not one._has_hooks]
         parts += [_in_time(member._close_with_client()) for member in list(self._other_members)]
         outcomes = await asyncio.gather(*parts, return_exceptions=True)
         cut_short = PegelError(

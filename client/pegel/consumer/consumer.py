@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime
 from types import TracebackType
 from typing import Generic
@@ -41,6 +42,7 @@ from pegel.errors import (
 )
 from pegel.metrics import clients
 from pegel.runtime.arguments import check_time_left, created_by
+from pegel.runtime.caller import Caller, current_caller
 from pegel.runtime.deprecation import deprecated_plumbing
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
@@ -107,6 +109,8 @@ class Consumer(Generic[K, V]):
         self._running: RunningConsumer[K, V] | None = None
         self._stats = clients.watch_consumer(self)
         self._closing: asyncio.Task[None] | None = None  # after ``_on_dropped``
+        self._closer: Caller = None  # the thread or task that is in ``close``
+        self._closing_ended = asyncio.Event()
         self._warned_of: set[str] = set()
 
     # -- starting and ending
@@ -168,18 +172,30 @@ class Consumer(Generic[K, V]):
         """
         check_time_left("timeout", timeout)
         if self._closed:
-            if self._closing is not None and self._closing is not asyncio.current_task():
-                # The client's connections have to outlast it.
-                await asyncio.wait([self._closing], timeout=within_deadline(2 * SHORT_WAIT))
             return
         self._on_closing()
         self._lifecycle.is_closed = True
         clients.retire(self._stats)
-        if self._running is None:
-            await self._opening.close()
-        else:
-            self._cluster.metadata.unlisten(self._on_metadata)
-            await self._running.close(timeout)
+        self._closer = current_caller()
+        try:
+            if self._running is None:
+                await self._opening.close()
+            else:
+                self._cluster.metadata.unlisten(self._on_metadata)
+                await self._running.close(timeout)
+        finally:
+            self._closer = None
+            self._closing_ended.set()
+
+    async def _close_with_client(self) -> None:
+        """Close, or wait for another caller that is closing, and still needs the connections."""
+        is_in_hook = self._has_hooks and self._closer is current_caller()
+        if not self._closed:
+            await self.close()
+        elif not is_in_hook:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(within_deadline(2 * SHORT_WAIT)):
+                    await self._closing_ended.wait()
 
     # -- partitions
 

@@ -137,6 +137,12 @@ class ShareMember:
         except UnsupportedVersionError:
             raise _error(self.group, ErrorCode.UNSUPPORTED_VERSION, None) from None
 
+    def fall_silent(self) -> None:
+        """Stop the heartbeats, without leaving the group."""
+        self._leaving.set()
+        if self._beating is not None:
+            self._beating.cancel()
+
     async def close(self, timeout: float = 2 * _LEAVE_TIMEOUT) -> None:
         """Leave the group, if the coordinator can be reached within ``timeout`` seconds.
 

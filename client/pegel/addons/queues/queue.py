@@ -20,7 +20,7 @@ from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
 from pegel.addons.queues.supply import JobSupply
 from pegel.cluster.ending import AFTER_ANY_EXCEPTION, closing, leave_block
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError
-from pegel.runtime.timeouts import retrieve
+from pegel.runtime.timeouts import end_tasks, retrieve
 
 _log = logging.getLogger("pegel.consumer")
 
@@ -197,9 +197,21 @@ class Queue:
             await self._close(if_unseen=_NOT_CLOSED)
 
     async def _close(self, *, error: BaseException | None = None, if_unseen: str = "") -> None:
+        """Only the first caller's cancellation interrupts closing, and no other caller gets it."""
+        is_first = self._closing is None
         task = self._start_closing(if_unseen, error)
-        if not task.done():
-            await task
+        if task.done():
+            return
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            if is_first:
+                await end_tasks([task])
+            raise
+        if not task.cancelled():
+            task.result()
+        elif is_first:
+            raise PegelError("other code has cancelled the task that closes this queue")
 
     def _start_closing(
         self, if_unseen: str, error: BaseException | None = None
