@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+import pegel
 from tests.client.consumer.simulated import protocols, simulated
 
 # How many turns of the event loop closing has had when it is cancelled.
@@ -106,3 +107,23 @@ async def test_a_callback_that_closes_the_client_does_not_wait_for_itself(site):
     await consumer.wait_for_assignment(30.0)
     await consumer.close()
     assert closed
+
+
+@simulated
+async def test_a_block_is_left_when_its_coroutine_is_closed_outside_a_task(site):
+    async def work():
+        async with consumer:
+            entered.append(True)
+            await asyncio.Future()
+
+    consumer, entered = site.client.consumer(partitions=[("orders", 0)]), []
+    await consumer.next_batch(1.0)
+    abandoned = work()
+    abandoned.send(None)
+    assert entered
+    asyncio.get_running_loop().call_soon(abandoned.close)  # as the garbage collector does
+    await asyncio.sleep(0.1)
+    with pytest.raises(pegel.ClosedError):
+        await consumer.next_batch(0)
+    async with asyncio.timeout(5.0):
+        await site.client.close()

@@ -66,8 +66,11 @@ def calling_task() -> asyncio.Task[object] | None:
     Before Python 3.12, ``wait_for`` runs what it is given in a task of its own, and only private
     attributes show which task is waiting.
     """
-    task: Any = asyncio.current_task()
-    while sys.version_info < (3, 12):
+    try:
+        task: Any = asyncio.current_task()
+    except RuntimeError:  # the garbage collector closes coroutines outside any task or event loop
+        return None
+    while task is not None and sys.version_info < (3, 12):
         waiting = [
             wake_up.__self__
             for callback, _ in task._callbacks or ()
