@@ -62,6 +62,7 @@ from pegel.producer.producer import Producer
 from pegel.producer.serializers import Serializer, Serializers
 from pegel.runtime import Clock, Network
 from pegel.runtime.arguments import check_number
+from pegel.runtime.caller import current_caller
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
@@ -174,7 +175,8 @@ class AsyncClient:
 
         Waits for buffered records and commits, as ``Producer.close`` and ``Consumer.close`` do.
         Members leave their groups. Each lock that this client still holds passes to the next
-        waiter.
+        waiter. A consumer that another thread or task is closing gets up to 10 seconds to finish.
+        If the client itself is already being closed, this call returns at once.
 
         Args:
             timeout: seconds for all of that, except for the time that ``on_revoked`` takes.
@@ -203,13 +205,13 @@ class AsyncClient:
             last_first.push_async_callback(self._close_together)
             for reader in list(self._readers):
                 if reader._has_hooks:  # which run in the caller's task, and may use producers
-                    last_first.push_async_callback(reader._close_with_client)
+                    last_first.push_async_callback(reader.close)
 
     async def _close_together(self) -> None:
         # Producers come first, because their errors matter most.
         parts = [producer._close_with_client() for producer in list(self._producers)]
         parts.append(unclosed.close_dropped(self._cluster))
-        parts += [one._close_with_client() for one in list(self._readers) if not one._has_hooks]
+        parts += [reader._close_with_client(current_caller()) for reader in list(self._readers)]
         parts += [_in_time(member._close_with_client()) for member in list(self._other_members)]
         outcomes = await asyncio.gather(*parts, return_exceptions=True)
         cut_short = PegelError(

@@ -1,11 +1,16 @@
-"""A program cancels its own task while that task closes a queue or a consumer."""
+"""Closing is cancelled, or several tasks or threads close at the same time."""
 
 import asyncio
+import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import pegel
+from pegel.protocol.api_keys import ApiKey
 from tests.client.consumer.simulated import protocols, simulated
+from tests.client.producer.harness import values_in
+from tests.client.sync.served import served
 
 # How many turns of the event loop closing has had when it is cancelled.
 turns = pytest.mark.parametrize("turns", [1, 2, 3, 6])
@@ -127,3 +132,83 @@ async def test_a_block_is_left_when_its_coroutine_is_closed_outside_a_task(site)
         await consumer.next_batch(0)
     async with asyncio.timeout(5.0):
         await site.client.close()
+
+
+async def _cancel_at_every_await(task):
+    """Cancel as anyio does."""
+    while task.cancel():
+        await asyncio.sleep(0)
+
+
+@simulated
+async def test_a_worker_that_is_cancelled_again_does_not_keep_its_job(site):
+    async def hang(_job):
+        has_begun.set()
+        await asyncio.Future()
+
+    has_begun = asyncio.Event()
+    working = asyncio.create_task(site.client.work("orders", hang, group="workers"))
+    await asyncio.sleep(10.0)
+    await site.write(b"job", 0)
+    await has_begun.wait()
+    await _cancel_at_every_await(working)
+    await asyncio.sleep(60.0)
+    assert not (await site.client.admin.describe_group("workers")).members
+    async with site.client.queue("orders", group="workers") as queue:
+        assert (await anext(queue)).value == b"job"
+
+
+@protocols
+@simulated
+async def test_a_consumer_that_is_cancelled_again_does_not_stay_in_its_group(site, protocol):
+    await site.write(b"order")
+    consumer = site.member(group_protocol=protocol, offset_reset="earliest")
+    assert await consumer.next_batch(30.0)
+    await consumer.next_batch(1.0)
+    await _cancel_at_every_await(await _begun(consumer.close(), 1))
+    await asyncio.sleep(60.0)
+    assert not (await site.client.admin.describe_group("g")).members
+
+
+@simulated
+async def test_records_do_not_wait_for_the_callback_of_another_task(site):
+    client = site.new_client()
+    consumer = client.consumer("orders", group="g", on_revoked=lambda _: asyncio.sleep(4.0))
+    await consumer.wait_for_assignment(30.0)
+    delivery = await client.producer(linger_ms=10_000).send_soon("orders", b"buffered")
+    closing = await _begun(consumer.close(), 1)
+    await client.close(3.0)
+    assert (await delivery).offset == 0
+    await closing
+
+
+@simulated
+async def test_a_task_that_begins_to_take_a_lock_learns_that_the_client_is_closed(site):
+    client = site.new_client()
+    acquiring = await _begun(client.lock("lock").acquire(), 2)
+    await client.close()
+    await asyncio.wait([acquiring])
+    assert isinstance(acquiring.exception(), pegel.ClosedError)
+
+
+def test_a_second_thread_does_not_cut_short_the_closing_of_the_first():
+    def hold_back(broker, request, version):
+        is_flushing.set()
+        assert may_answer.wait(30)
+        return broker.answer(request, version)
+
+    is_flushing, may_answer = threading.Event(), threading.Event()
+    with served() as cluster, ThreadPoolExecutor(1) as other_thread:
+        cluster.add_topic("t")
+        cluster.script(ApiKey.PRODUCE, hold_back)
+        client = pegel.Client(cluster.bootstrap)
+        producer = client.producer(linger_ms=60_000)
+        outcomes = []
+        producer.send_soon("t", b"buffered", on_delivery=lambda error, _: outcomes.append(error))
+        first = other_thread.submit(client.close)
+        assert is_flushing.wait(30)
+        client.close()
+        may_answer.set()
+        first.result(30)
+        assert outcomes == [None]
+        assert values_in(cluster) == [b"buffered"]

@@ -187,9 +187,12 @@ class Consumer(Generic[K, V]):
             self._closer = None
             self._closing_ended.set()
 
-    async def _close_with_client(self) -> None:
-        """Close, or wait for another caller that is closing, and still needs the connections."""
-        is_in_hook = self._has_hooks and self._closer is current_caller()
+    async def _close_with_client(self, caller: Caller) -> None:
+        """Close, or wait for another caller that is closing, and still needs the connections.
+
+        ``caller`` closes the client, perhaps from a callback that this consumer's closing runs.
+        """
+        is_in_hook = self._closer is caller and bool(self._hooks.revoked or self._hooks.lost)
         if not self._closed:
             await self.close()
         elif not is_in_hook:

@@ -146,7 +146,7 @@ class Portal(Caller):
             )
         self.has_thread = True
         self.locks = SharedLocks()
-        self._closing_thread: threading.Thread | None = None
+        self._last_call = threading.Lock()  # is never released
         self._loop = uvloop.new_event_loop()
         self._closed = False
         # Not ``Thread.is_alive``: if a signal handler raises during that call, Python before 3.13
@@ -227,16 +227,16 @@ class Portal(Caller):
 
     def call_last(self, closing: Coroutine[Any, Any, None]) -> None:
         """Close the client with ``closing``, unless it is closed already, and stop the thread."""
-        if self._closing_thread is threading.current_thread():
-            closing.close()  # a signal handler must not cut short the call that it has interrupted
-            return
         try:
-            self.locks.refuse_reentry()  # the thread has to go on, for the ``close`` that follows
+            if not self._last_call.locked():
+                self.locks.refuse_reentry()  # the thread has to go on, for a later ``close``
         except RuntimeError:
             closing.close()
             raise
+        if not self._last_call.acquire(blocking=False):
+            closing.close()  # no other thread or signal handler may cut the first call short
+            return
         try:
-            self._closing_thread = threading.current_thread()
             self.call_closing(closing)
         finally:
             self.stop()

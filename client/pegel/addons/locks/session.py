@@ -11,6 +11,7 @@ from contextlib import suppress
 
 from pegel.addons.locks.requests import ATTEMPT_TIMEOUT, StateRequests, learn_brokers
 from pegel.addons.locks.session_clock import SessionClock
+from pegel.cluster.cancelled_tasks import cancelled_request
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import within_deadline
 from pegel.cluster.keep_alive import HeartbeatRunner
@@ -20,7 +21,6 @@ from pegel.protocol.messages.state_session import StateSessionRequest, StateSess
 from pegel.protocol.shared_state import SessionRequestKind
 from pegel.runtime.alarm import Alarm
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import shielded
 
 _log = logging.getLogger("pegel.state")
 
@@ -193,7 +193,10 @@ class Sessions:
             opening = asyncio.create_task(self._begin(ttl_ms), name="open a session")
             opening.add_done_callback(lambda task: self._on_opened(ttl_ms, task))
             self._opening[ttl_ms] = opening
-        return await shielded(opening)
+        await asyncio.wait([opening])
+        if opening.cancelled():
+            raise ClosedError("the client is closed") if self._is_closed else cancelled_request()
+        return opening.result()
 
     def _on_opened(self, ttl_ms: int, task: asyncio.Task[Session]) -> None:
         del self._opening[ttl_ms]

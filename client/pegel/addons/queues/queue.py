@@ -183,7 +183,7 @@ class Queue:
 
         Raises:
             PegelError: the brokers did not confirm the last jobs, which may be delivered again.
-                While an exception is being handled, that is only logged.
+                While an exception is being handled, or after a cancellation, that is only logged.
         """
         await self._close_after(sys.exception())
 

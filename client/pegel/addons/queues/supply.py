@@ -313,10 +313,17 @@ class JobSupply:
             try:
                 await self._leave(wait)
             finally:  # also after a cancellation
-                self._fall_silent()
+                self.fall_silent()
                 if missing := max(0, expected - self._confirmed()):
                     _log.warning("%s", self.not_confirmed(missing))
         return missing
+
+    def fall_silent(self) -> None:
+        """Stop all requests: if closing was cut short, the locks and the membership then expire."""
+        self._is_closed = True
+        self._member.fall_silent()
+        for task in (*self._reports, *self._keeping.values(), *self._fetches.values()):
+            task.cancel()
 
     def not_confirmed(self, count: int) -> PegelError:
         """The error for jobs that were done, although their brokers do not know it."""
@@ -342,12 +349,6 @@ class JobSupply:
             self._member.close(timeout),
             *(self._end(keeper.session, timeout) for keeper in self._keepers.values()),
         )
-
-    def _fall_silent(self) -> None:
-        """Stop all requests: if closing was cut short, the locks and the membership then expire."""
-        self._member.fall_silent()
-        for task in (*self._reports, *self._keeping.values(), *self._fetches.values()):
-            task.cancel()
 
     async def _end(self, session: ShareSession, timeout: float) -> None:
         try:

@@ -70,7 +70,7 @@ class Queue:
 
         Raises:
             PegelError: the brokers did not confirm the last jobs, which may be delivered again.
-                While an exception is being handled, that is only logged.
+                While an exception is being handled, or after a cancellation, that is only logged.
         """
         if not self._portal.foreign:
             self._portal.call_closing(self._inner._close_after(sys.exception()))

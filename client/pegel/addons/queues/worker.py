@@ -117,7 +117,8 @@ class Worker:
                     with ending_as(ending):
                         leaving = self._supply.close(is_stopped=True)
                         _, missing = await asyncio.gather(self._caller.close(), leaving)
-                finally:
+                finally:  # also after another cancellation
+                    self._supply.fall_silent()
                     self._ended.set()
         if self._error is not None:
             raise self._error

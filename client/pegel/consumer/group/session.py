@@ -278,9 +278,11 @@ class GroupSession:
             finally:
                 await self._leave(timeout / 2)
         finally:  # even if the caller is cancelled
-            await self._end()
-            await self.offsets.close()
-            self._member.end()
+            try:
+                await self._end()
+                await self.offsets.close()
+            finally:  # anyio cancels a task again at every await
+                self._member.end()
 
     async def _end(self) -> None:
         """Stop the member's task, once."""
