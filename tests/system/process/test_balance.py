@@ -62,10 +62,9 @@ async def test_watch_keeps_the_cluster_balanced_after_a_controller_failover_and_
             for topic in ("first", "second"):
                 crowded = dict.fromkeys(range(6), live[:2])
                 await client.admin.create_topic(topic, assignment=crowded)
-                seen = []
-                while not seen or b"balanced" not in seen[-1]:
-                    seen.append(await watching.stdout.readline())
-                assert any(line.startswith(b"moved ") for line in seen)
+                # It may say "balanced" first, if it has seen a broker go or come.
+                await watching.stdout.readuntil(b"moved ")
+                await watching.stdout.readuntil(b"balanced")
                 held = await shares(client, "replicas")
                 assert max(held[b] for b in live) - min(held[b] for b in live) <= 1
                 if topic == "first":
@@ -81,6 +80,7 @@ async def test_watch_keeps_the_cluster_balanced_after_a_controller_failover_and_
     finally:
         if watching.returncode is None:
             watching.kill()
+            await watching.communicate()
 
 
 async def test_a_new_broker_gets_its_share_and_another_is_drained_under_load() -> None:
