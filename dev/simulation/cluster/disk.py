@@ -27,6 +27,16 @@ class KilledError(BaseException):
     """The process died during a disk call; ``except Exception`` must not catch this."""
 
 
+class Slowest(Random):
+    """As ``SimDisk.random``, makes every job take as long as ``SimDisk.slow`` allows."""
+
+    # Without this, ``sample`` would wait for ``random`` to return less than 1.
+    getrandbits = Random.getrandbits
+
+    def random(self) -> float:
+        return 1.0
+
+
 class SimDisk(DiskWithHabits):
     """The file system of a machine.
 

@@ -2,22 +2,14 @@
 
 from __future__ import annotations
 
-from random import Random
-
 import pytest
 
 from dev.simulation.cluster.cluster import Shape
+from dev.simulation.cluster.disk import Slowest
 from dev.simulation.cluster.story import Story, story
 from dev.support.tiers import marked
 
 LAG_MS = 30_000
-
-
-class _Most(Random):
-    """Every job takes as long as possible."""
-
-    def random(self) -> float:
-        return 1.0
 
 
 def _cut(told: Story, one: int, other: int) -> None:
@@ -76,7 +68,7 @@ def test_a_follower_with_a_slow_disk_does_not_count_as_disconnected() -> None:
         told.write(b"before")
         follower = next(n for n in told.cluster.nodes if n != told.leader)
         disk = told.cluster.nodes[follower].disk
-        disk.slow, disk.random = 4.5, _Most()
+        disk.slow, disk.random = 4.5, Slowest(0)
         assert 4.5 < _time_to_write(told, b"slowly") < 9.5
         assert _isr(told) == {1, 2, 3}
         told.cluster.nodes[follower].disk.slow = 0.0

@@ -18,6 +18,7 @@ from typing import Any
 import pytest
 
 from dev.simulation.cluster.cluster import Cluster, Shape
+from dev.simulation.cluster.disk import Slowest
 from dev.simulation.cluster.kernel import SimLoop
 from dev.simulation.cluster.machine import Machine
 from dev.simulation.cluster.story import Story, story
@@ -83,11 +84,6 @@ class Screen:
         return any(re.search(text, line) for line in self.lines)
 
 
-class Slowest(Random):
-    def random(self) -> float:
-        return 1.0
-
-
 PARTITIONS = {"safe": (1, 4, 5), "pair": (4, 5), "sole": (5,)}
 TOPICS = ("t", *PARTITIONS)
 
@@ -150,7 +146,8 @@ def two_dead_brokers(told: Story) -> str:
 
 def a_host_that_vanishes(told: Story) -> str:
     told.cluster.nodes[5].power_off()
-    return "broker 5 .*check its host"
+    # The page learns of the fencing at its next look, which can be up to three seconds later.
+    return "broker 5 .*(does not respond: check that it is running|is fenced.*: check its host)"
 
 
 def a_full_disk(told: Story) -> str:
@@ -165,7 +162,7 @@ def a_disk_that_hangs(told: Story) -> str:
 
 def a_slow_disk(told: Story) -> str:
     disk = told.cluster.nodes[5].disk
-    disk.slow, disk.random = 0.16, Slowest()
+    disk.slow, disk.random = 0.16, Slowest(0)
     return "broker 5 .*slow disk: check its disk"
 
 
