@@ -32,7 +32,8 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import closing, current_ending, leave_block, raise_first
 from pegel.cluster.keep_alive import HeartbeatRunner, HeartbeatTasks, HeartbeatThread
 from pegel.cluster.outage import Outage
-from pegel.cluster.patience import Cause
+from pegel.cluster.overlapping_closes import OverlappingCloses
+from pegel.cluster.patience import SHORT_WAIT, Cause
 from pegel.config import (
     DEFAULT_ASSIGNORS,
     DEFAULT_MAX_RECORDS,
@@ -142,6 +143,7 @@ class AsyncClient:
         # Services are closed after the members above, while heartbeats and connections still work.
         self._services = AsyncExitStack()
         self._closed = False
+        self._closes = OverlappingCloses("the client")
         self.admin = Admin(self._cluster, [ShareGroups(self._cluster)])
         self._queues = Queues(self._cluster, self.admin, on_open=self._other_members.add)
         self._locks = Locks(self._cluster, self._member_heartbeats, self._services)
@@ -176,7 +178,8 @@ class AsyncClient:
         Waits for buffered records and commits, as ``Producer.close`` and ``Consumer.close`` do.
         Members leave their groups. Each lock that this client still holds passes to the next
         waiter. A consumer that another thread or task is closing gets up to 10 seconds to finish.
-        If the client itself is already being closed, this call returns at once.
+        If the client itself is already being closed, this call waits for that, and raises the same
+        failure; in a rebalance callback, it returns at once.
 
         Args:
             timeout: seconds for all of that, except for the time that ``on_revoked`` takes.
@@ -189,9 +192,17 @@ class AsyncClient:
         """
         if timeout is not None:
             check_number("timeout", timeout)
-        if not self._closed:
-            with closing("the client", timeout, logs=[Cause.INTERRUPTED]):
-                await self._close()
+        with closing("the client", timeout, logs=[Cause.INTERRUPTED]):
+            if self._closed:
+                await self._closes.wait(self._longest_close())
+            else:
+                with self._closes.first():
+                    await self._close()
+
+    def _longest_close(self) -> float:
+        """Seconds that closing can take, apart from callbacks."""
+        for_records = max((one._sender.longest_wait for one in self._producers), default=0.0)
+        return for_records + self._cluster.options.request_timeout + 2 * SHORT_WAIT
 
     async def _close(self) -> None:
         self._closed = True

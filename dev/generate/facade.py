@@ -190,7 +190,7 @@ BODIES = {
     "Producer.close": '''
         def close(self, timeout: float | None = None) -> None:
             DOC
-            return self._portal.portal.call(self._inner.close(timeout))
+            self._portal.portal.call_closing(self._inner.close(timeout))
     ''',
     "Producer.__aexit__": '''
         def __exit__(
@@ -201,6 +201,11 @@ BODIES = {
         ) -> None:
             if not self._portal.foreign:  # in a fork's child, the block is still the parent's
                 self._portal.portal.call_closing(self._inner.__aexit__(kind, error, traceback))
+    ''',
+    "Consumer.close": '''
+        def close(self, timeout: float | None = None) -> None:
+            DOC
+            self._portal.call_closing(self._inner.close(timeout))
     ''',
     "Consumer.stop": '''
         def stop(self) -> None:

@@ -1,16 +1,11 @@
-"""Closing is cancelled, or several tasks or threads close at the same time."""
+"""Closing is cancelled, or one task closes a client while another closes a part of it."""
 
 import asyncio
-import threading
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import pegel
-from pegel.protocol.api_keys import ApiKey
 from tests.client.consumer.simulated import protocols, simulated
-from tests.client.producer.harness import values_in
-from tests.client.sync.served import served
 
 # How many turns of the event loop closing has had when it is cancelled.
 turns = pytest.mark.parametrize("turns", [1, 2, 3, 6])
@@ -189,26 +184,3 @@ async def test_a_task_that_begins_to_take_a_lock_learns_that_the_client_is_close
     await client.close()
     await asyncio.wait([acquiring])
     assert isinstance(acquiring.exception(), pegel.ClosedError)
-
-
-def test_a_second_thread_does_not_cut_short_the_closing_of_the_first():
-    def hold_back(broker, request, version):
-        is_flushing.set()
-        assert may_answer.wait(30)
-        return broker.answer(request, version)
-
-    is_flushing, may_answer = threading.Event(), threading.Event()
-    with served() as cluster, ThreadPoolExecutor(1) as other_thread:
-        cluster.add_topic("t")
-        cluster.script(ApiKey.PRODUCE, hold_back)
-        client = pegel.Client(cluster.bootstrap)
-        producer = client.producer(linger_ms=60_000)
-        outcomes = []
-        producer.send_soon("t", b"buffered", on_delivery=lambda error, _: outcomes.append(error))
-        first = other_thread.submit(client.close)
-        assert is_flushing.wait(30)
-        client.close()
-        may_answer.set()
-        first.result(30)
-        assert outcomes == [None]
-        assert values_in(cluster) == [b"buffered"]

@@ -25,6 +25,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import closing, current_ending, leave_block
 from pegel.cluster.metadata import Metadata
 from pegel.cluster.network.pool import other_loop
+from pegel.cluster.overlapping_closes import OverlappingCloses
 from pegel.config import ProducerOptions
 from pegel.consumer.consumer import Consumer
 from pegel.errors import (
@@ -56,7 +57,7 @@ from pegel.producer.checks import (
     record_size,
     record_sizes,
 )
-from pegel.producer.closing import close_sender
+from pegel.producer.closing import OWN_CLOSE_WAIT, close_sender
 from pegel.producer.columns import Columns
 from pegel.producer.lookups import Lookups
 from pegel.producer.record_chunk import RecordChunk
@@ -118,6 +119,7 @@ class Producer(Generic[K, V]):
         self._loop_runs = self._loop.is_running
         self._appender = RecordAppender(cluster, self._sender, int(options.batch_bytes))
         self._closed = False
+        self._closes = OverlappingCloses("the producer")
         # Takes the last records from the synchronous client's other threads.
         self._finish_arriving: Callable[[], Awaitable[None]] | None = None
         self._is_done = False  # closed, and not because of an exception
@@ -663,7 +665,8 @@ class Producer(Generic[K, V]):
     async def close(self, timeout: float | None = None) -> None:
         """Wait until every record has been acknowledged or has failed, and stop.
 
-        An open transaction is aborted.
+        An open transaction is aborted. If another thread or task has already called ``close``, this
+        call waits for that one, and raises the same failure.
 
         Args:
             timeout: seconds after which the remaining records fail. The default is the producer's
@@ -674,9 +677,12 @@ class Producer(Generic[K, V]):
             PegelError: as ``flush``. If another exception is propagating, this one is only logged.
         """
         check_time_left("timeout", timeout)
-        if not self._closed:
-            with closing("the producer", timeout):
-                await self._close(with_client=False)
+        with closing("the producer", timeout):
+            if self._closes.is_running:
+                await self._closes.wait(self._sender.longest_wait + OWN_CLOSE_WAIT)
+            elif not self._closed:
+                with self._closes.first():
+                    await self._close(with_client=False)
 
     async def _close_with_client(self) -> None:
         """Close a producer that may have been forgotten, or that another task is closing."""

@@ -10,7 +10,7 @@ import asyncio
 import sys
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
 from typing import Any, cast
@@ -19,6 +19,8 @@ Caller = threading.Thread | asyncio.Task[object] | None
 
 # The thread that called the synchronous client.
 calling_thread: ContextVar[threading.Thread | None] = ContextVar("calling_thread", default=None)
+# True in a rebalance callback, and in the tasks that it starts.
+is_in_callback: ContextVar[bool] = ContextVar("is_in_callback", default=False)
 # For each task that acts for another caller, that caller.
 _principals: dict[Caller, Caller] = {}
 
@@ -36,6 +38,17 @@ def acting_for(caller: Caller, task: asyncio.Task[Any]) -> Iterator[None]:
         yield
     finally:
         del _principals[task]
+
+
+@contextmanager
+def running_callback() -> Iterator[None]:
+    """Set ``is_in_callback`` within the block."""
+    token = is_in_callback.set(True)
+    try:
+        yield
+    finally:
+        with suppress(ValueError):  # the garbage collector closes a task in another context
+            is_in_callback.reset(token)
 
 
 def has_failed(caller: Caller) -> bool:

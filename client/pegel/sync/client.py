@@ -83,7 +83,8 @@ class Client:
         Waits for buffered records and commits, as ``Producer.close`` and ``Consumer.close`` do.
         Members leave their groups. Each lock that this client still holds passes to the next
         waiter. A consumer that another thread or task is closing gets up to 10 seconds to finish.
-        If the client itself is already being closed, this call returns at once.
+        If the client itself is already being closed, this call waits for that, and raises the same
+        failure; in a rebalance callback, it returns at once.
 
         Args:
             timeout: seconds for all of that, except for the time that ``on_revoked`` takes.

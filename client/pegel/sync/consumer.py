@@ -95,7 +95,7 @@ class Consumer(ABC, Generic[K, V]):
             PegelError: what has been processed could not be committed. If the reason is a
                 rebalance, or an exception is being handled, that is only logged.
         """
-        return self._portal.call(self._inner.close(timeout))
+        self._portal.call_closing(self._inner.close(timeout))
 
     @property
     def assignment(self) -> list[TopicPartition]:

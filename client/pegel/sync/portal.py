@@ -30,7 +30,7 @@ from pegel.cluster.network.pool import forked
 from pegel.consumer.group.hooks import Hook
 from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.producer import unclosed
-from pegel.runtime.caller import calling_thread
+from pegel.runtime.caller import calling_thread, running_callback
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import refuse
 from pegel.sync.reentry import SharedLocks
@@ -146,7 +146,7 @@ class Portal(Caller):
             )
         self.has_thread = True
         self.locks = SharedLocks()
-        self._last_call = threading.Lock()  # is never released
+        self._closing_threads: list[threading.Thread] = []  # in the order of their calls
         self._loop = uvloop.new_event_loop()
         self._closed = False
         # Not ``Thread.is_alive``: if a signal handler raises during that call, Python before 3.13
@@ -227,19 +227,25 @@ class Portal(Caller):
 
     def call_last(self, closing: Coroutine[Any, Any, None]) -> None:
         """Close the client with ``closing``, unless it is closed already, and stop the thread."""
-        try:
-            if not self._last_call.locked():
-                self.locks.refuse_reentry()  # the thread has to go on, for a later ``close``
+        caller = threading.current_thread()
+        if self._closed or caller in self._closing_threads:
+            closing.close()  # a signal handler must not cut short the call that it has interrupted
+            return
+        try:  # after these errors, the thread has to go on, for a later ``close``
+            self._refuse_own_thread()
+            self.locks.refuse_reentry()
         except RuntimeError:
             closing.close()
             raise
-        if not self._last_call.acquire(blocking=False):
-            closing.close()  # no other thread or signal handler may cut the first call short
-            return
+        self._closing_threads.append(caller)
+        is_first = self._closing_threads[0] is caller
         try:
             self.call_closing(closing)
         finally:
-            self.stop()
+            if is_first:
+                self.stop()
+            else:  # it has only waited, and may do so again
+                self._closing_threads.remove(caller)
 
     def _wait(self, inbox: _Inbox) -> Callable[[], None] | None:
         """Return the inbox's next item; raise ClosedError if the client's thread ends first."""
@@ -296,7 +302,11 @@ class Portal(Caller):
             raise forked(self._process)
         if self._closed:
             raise ClientClosedError("the client is closed")
-        if waits and self.is_here:
+        if waits:
+            self._refuse_own_thread()
+
+    def _refuse_own_thread(self) -> None:
+        if self.is_here:
             raise RuntimeError(
                 "called from a callback in the client's own thread, which it would block: use "
                 "send_soon there, and leave other calls to another thread"
@@ -337,7 +347,8 @@ class Portal(Caller):
 
         def run(partitions: list[TopicPartition]) -> Awaitable[None] | None:
             try:
-                return function(partitions)
+                with running_callback():
+                    return function(partitions)
             except (SystemExit, KeyboardInterrupt) as error:
                 raise _HookExitError(error) from error
             except StopIteration as error:  # a future refuses this one, and would never be done

@@ -193,7 +193,8 @@ class Producer(ABC, Generic[K, V]):
     def close(self, timeout: float | None = None) -> None:
         """Wait until every record has been acknowledged or has failed, and stop.
 
-        An open transaction is aborted.
+        An open transaction is aborted. If another thread or task has already called ``close``, this
+        call waits for that one, and raises the same failure.
 
         Args:
             timeout: seconds after which the remaining records fail. The default is the producer's
@@ -203,7 +204,7 @@ class Producer(ABC, Generic[K, V]):
         Raises:
             PegelError: as ``flush``. If another exception is propagating, this one is only logged.
         """
-        return self._portal.portal.call(self._inner.close(timeout))
+        self._portal.portal.call_closing(self._inner.close(timeout))
 
     def transaction(self, consumer: Consumer[Any, Any] | None = None) -> Transaction:
         """Return a block whose records become visible together, or not at all::

@@ -11,7 +11,7 @@ from contextvars import copy_context
 from dataclasses import dataclass
 
 from pegel.cluster.patience import SHORT_WAIT
-from pegel.runtime.caller import Caller, acting_for, current_caller
+from pegel.runtime.caller import Caller, acting_for, current_caller, running_callback
 from pegel.runtime.plurals import span
 from pegel.types import TopicPartition
 
@@ -90,11 +90,12 @@ class ReaderWork:
         assert task is not None
         cancellations = task.cancelling()
         try:
-            result = hook(list(partitions))
-            if inspect.isawaitable(result):
-                # A thread that Ctrl-C has interrupted goes on at once, so its hook has to stop.
-                is_read = isinstance(self._runner, asyncio.Task)
-                await (self._to_its_end(name, result) if is_read else result)
+            with running_callback():
+                result = hook(list(partitions))
+                if inspect.isawaitable(result):
+                    # A thread that Ctrl-C has interrupted goes on at once, so its hook has to stop.
+                    is_read = isinstance(self._runner, asyncio.Task)
+                    await (self._to_its_end(name, result) if is_read else result)
         except (asyncio.CancelledError, StopIteration, StopAsyncIteration) as error:
             if task.cancelling() > cancellations:
                 _log.warning("%s was cancelled together with the call that ran it", name)

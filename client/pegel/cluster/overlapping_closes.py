@@ -1,0 +1,77 @@
+"""Lets a call of ``close`` wait for an earlier one that another thread or task has made.
+
+Otherwise the later caller would take the work for done, and could end the program before it is.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from pegel.cluster.ending import ClosingWait, current_ending
+from pegel.errors import PegelError
+from pegel.runtime.caller import is_in_callback
+
+
+class OverlappingCloses:
+    """The calls that close ``what``: the first does the work, and the others get its outcome."""
+
+    def __init__(self, what: str) -> None:
+        self._what = what
+        self._waiting: list[asyncio.Future[PegelError | None]] = []
+        self.is_running = False
+
+    @contextmanager
+    def first(self) -> Iterator[None]:
+        """The block in which the first caller closes."""
+        self.is_running = True
+        try:
+            yield
+        except PegelError as failure:
+            self._end(failure)
+            raise
+        except asyncio.CancelledError:
+            self._end(self._unfinished("was interrupted while it closed"))
+            raise
+        finally:
+            self._end(None)
+
+    async def wait(self, timeout: float) -> None:
+        """Wait for the first caller, except in a callback, for which that caller may be waiting.
+
+        Args:
+            timeout: seconds that closing can take, apart from callbacks.
+
+        Raises:
+            PegelError: the first caller's failure, or that caller has not finished.
+        """
+        if not self.is_running or is_in_callback.get():
+            return
+        loop = asyncio.get_running_loop()
+        outcome: asyncio.Future[PegelError | None] = loop.create_future()
+        self._waiting.append(outcome)
+        wait = ClosingWait(
+            current_ending(),
+            timeout,
+            progress=loop.time,  # the first caller gives up if the brokers are silent
+            is_counted_on=lambda: True,
+            describe=lambda: f"another thread or task that is closing {self._what}",
+        )
+        if not await wait.until(lambda: outcome):
+            raise self._unfinished("is still closing")
+        if (failure := outcome.result()) is not None:
+            raise failure
+
+    def _end(self, failure: PegelError | None) -> None:
+        self.is_running = False
+        waiting, self._waiting = self._waiting, []
+        for outcome in waiting:
+            if not outcome.done():
+                outcome.set_result(failure)
+
+    def _unfinished(self, how: str) -> PegelError:
+        return PegelError(
+            f"another thread or task {how} {self._what}, so the last writes may be lost; "
+            "let that call finish before the program ends"
+        )
