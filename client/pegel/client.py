@@ -63,7 +63,7 @@ from pegel.producer.producer import Producer
 from pegel.producer.serializers import Serializer, Serializers
 from pegel.runtime import Clock, Network
 from pegel.runtime.arguments import check_number
-from pegel.runtime.caller import current_caller
+from pegel.runtime.caller import current_caller, is_in_callback
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
@@ -179,7 +179,7 @@ class AsyncClient:
         Members leave their groups. Each lock that this client still holds passes to the next
         waiter. A consumer that another thread or task is closing gets up to 10 seconds to finish.
         If the client itself is already being closed, this call waits for that, and raises the same
-        failure; in a rebalance callback, it returns at once.
+        failure; in a rebalance callback or a worker's handler or hook, it returns at once.
 
         Args:
             timeout: seconds for all of that, except for the time that ``on_revoked`` takes.
@@ -193,11 +193,11 @@ class AsyncClient:
         if timeout is not None:
             check_number("timeout", timeout)
         with closing("the client", timeout, logs=[Cause.INTERRUPTED]):
-            if self._closed:
-                await self._closes.wait(self._longest_close())
-            else:
+            if not self._closed:
                 with self._closes.first():
                     await self._close()
+            elif self._closes.is_running and not is_in_callback():  # the first waits for callbacks
+                await self._closes.wait(self._longest_close())
 
     def _longest_close(self) -> float:
         """Seconds that closing can take, apart from callbacks."""

@@ -1,12 +1,15 @@
 """Two tasks or threads close the same client, or the same producer, at the same time."""
 
 import asyncio
+import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager
 
 import pytest
 
 import pegel
+from pegel.cluster.overlapping_closes import OverlappingCloses
 from pegel.protocol.api_keys import ApiKey
 from tests.client.consumer.simulated import simulated
 from tests.client.producer.harness import values_in
@@ -87,6 +90,57 @@ async def test_a_callback_does_not_wait_for_the_call_that_waits_for_it(site, fir
 
 
 @simulated
+async def test_a_task_that_has_outlived_its_callback_waits(site):
+    async def close_later():
+        await is_closing.wait()
+        await client.close()
+        return delivery.done
+
+    def on_assigned(_partitions):
+        tasks.append(asyncio.create_task(close_later()))
+
+    client, is_closing, tasks = site.new_client(), asyncio.Event(), []
+    consumer = client.consumer("orders", group="g", on_assigned=on_assigned)
+    await consumer.wait_for_assignment(30.0)
+    delivery = await client.producer(linger_ms=10_000).send_soon("orders", b"buffered")
+    is_closing.set()
+    await client.close()
+    assert await tasks[0]
+
+
+@simulated
+async def test_a_worker_does_not_wait_for_the_call_that_waits_for_it(site):
+    async def close_too():
+        async with asyncio.timeout(0.1):
+            await client.close()
+        closed.append(True)
+
+    async def handle(_job):
+        has_begun.set()
+        try:
+            await asyncio.Future()
+        finally:
+            await close_too()
+
+    @asynccontextmanager
+    async def around():
+        try:
+            yield
+        finally:
+            await close_too()
+
+    client, has_begun, closed = site.new_client(), asyncio.Event(), []
+    work = asyncio.create_task(client.work("orders", handle, group="w", around_worker=around))
+    await asyncio.sleep(10.0)
+    await site.write(b"job", 0)
+    await has_begun.wait()
+    await client.close()
+    await asyncio.wait([work])
+    assert isinstance(work.exception(), pegel.ClosedError)
+    assert closed == [True, True]
+
+
+@simulated
 async def test_the_wait_ends_if_a_callback_waits_for_the_second_task(site, caplog):
     async def close_too():
         await is_revoked.wait()
@@ -128,6 +182,55 @@ def test_the_second_thread_waits_for_the_records():
         assert outcomes == [None]
         first.result(30)
         assert values_in(cluster) == [b"buffered"]
+
+
+def test_the_second_thread_learns_that_the_first_was_interrupted(monkeypatch):
+    def hold_back(broker, request, version):
+        is_flushing.set()
+        assert may_answer.wait(30)
+        return broker.answer(request, version)
+
+    def close_too():
+        assert is_flushing.wait(30)
+        client.close()
+
+    def press_ctrl_c_and_wait(closes, timeout):
+        signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+        return wait(closes, timeout)
+
+    wait, is_flushing, may_answer = OverlappingCloses.wait, threading.Event(), threading.Event()
+    monkeypatch.setattr(OverlappingCloses, "wait", press_ctrl_c_and_wait)
+    with served() as cluster, ThreadPoolExecutor(1) as other_thread:
+        cluster.add_topic("t")
+        cluster.script(ApiKey.PRODUCE, hold_back)
+        client = pegel.Client(cluster.bootstrap)
+        client.producer(linger_ms=60_000).send_soon("t", b"buffered")
+        second = other_thread.submit(close_too)
+        earlier = signal.signal(signal.SIGUSR1, signal.default_int_handler)
+        try:
+            with pytest.raises(KeyboardInterrupt):
+                client.close()
+            assert "was interrupted while it closed the client" in str(second.exception(30))
+        finally:
+            signal.signal(signal.SIGUSR1, earlier)
+            may_answer.set()
+
+
+def test_nobody_waits_for_a_call_on_an_event_loop_that_has_stopped():
+    async def close_on_another_loop():
+        async with asyncio.timeout(0):
+            await client.close()
+
+    with served() as cluster, asyncio.Runner() as runner:
+        cluster.add_topic("t")
+        client, loop = pegel.AsyncClient(cluster.bootstrap), runner.get_loop()
+        runner.run(client.send("t", b"record"))
+        first = loop.create_task(client.close())
+        loop.stop()
+        loop.run_forever()
+        assert not first.done()
+        asyncio.run(close_on_another_loop())
+        loop.run_until_complete(first)
 
 
 def test_a_delivery_callback_cannot_close_the_client_and_the_client_goes_on():

@@ -11,7 +11,6 @@ from contextlib import contextmanager
 
 from pegel.cluster.ending import ClosingWait, current_ending
 from pegel.errors import PegelError
-from pegel.runtime.caller import is_in_callback
 
 
 class OverlappingCloses:
@@ -20,12 +19,17 @@ class OverlappingCloses:
     def __init__(self, what: str) -> None:
         self._what = what
         self._waiting: list[asyncio.Future[PegelError | None]] = []
-        self.is_running = False
+        self._loop: asyncio.AbstractEventLoop | None = None
+
+    @property
+    def is_running(self) -> bool:
+        """Whether a first caller is closing; on another event loop, it may never go on."""
+        return self._loop is asyncio.get_running_loop()
 
     @contextmanager
     def first(self) -> Iterator[None]:
         """The block in which the first caller closes."""
-        self.is_running = True
+        self._loop = asyncio.get_running_loop()
         try:
             yield
         except PegelError as failure:
@@ -38,7 +42,7 @@ class OverlappingCloses:
             self._end(None)
 
     async def wait(self, timeout: float) -> None:
-        """Wait for the first caller, except in a callback, for which that caller may be waiting.
+        """Wait for the first caller, while ``is_running`` is true.
 
         Args:
             timeout: seconds that closing can take, apart from callbacks.
@@ -46,8 +50,6 @@ class OverlappingCloses:
         Raises:
             PegelError: the first caller's failure, or that caller has not finished.
         """
-        if not self.is_running or is_in_callback.get():
-            return
         loop = asyncio.get_running_loop()
         outcome: asyncio.Future[PegelError | None] = loop.create_future()
         self._waiting.append(outcome)
@@ -64,7 +66,7 @@ class OverlappingCloses:
             raise failure
 
     def _end(self, failure: PegelError | None) -> None:
-        self.is_running = False
+        self._loop = None
         waiting, self._waiting = self._waiting, []
         for outcome in waiting:
             if not outcome.done():

@@ -19,8 +19,8 @@ Caller = threading.Thread | asyncio.Task[object] | None
 
 # The thread that called the synchronous client.
 calling_thread: ContextVar[threading.Thread | None] = ContextVar("calling_thread", default=None)
-# True in a rebalance callback, and in the tasks that it starts.
-is_in_callback: ContextVar[bool] = ContextVar("is_in_callback", default=False)
+# Set until the callback ends. Tasks that the callback starts inherit the event, and may outlive it.
+_callback_runs: ContextVar[threading.Event | None] = ContextVar("callback_runs", default=None)
 # For each task that acts for another caller, that caller.
 _principals: dict[Caller, Caller] = {}
 
@@ -42,13 +42,22 @@ def acting_for(caller: Caller, task: asyncio.Task[Any]) -> Iterator[None]:
 
 @contextmanager
 def running_callback() -> Iterator[None]:
-    """Set ``is_in_callback`` within the block."""
-    token = is_in_callback.set(True)
+    """A block that runs code of the program for which closing a client would wait."""
+    runs = threading.Event()
+    runs.set()
+    token = _callback_runs.set(runs)
     try:
         yield
     finally:
+        runs.clear()
         with suppress(ValueError):  # the garbage collector closes a task in another context
-            is_in_callback.reset(token)
+            _callback_runs.reset(token)
+
+
+def is_in_callback() -> bool:
+    """Whether a ``running_callback`` block that has not ended runs or has started the caller."""
+    runs = _callback_runs.get()
+    return runs is not None and runs.is_set()
 
 
 def has_failed(caller: Caller) -> bool:

@@ -84,7 +84,7 @@ class Client:
         Members leave their groups. Each lock that this client still holds passes to the next
         waiter. A consumer that another thread or task is closing gets up to 10 seconds to finish.
         If the client itself is already being closed, this call waits for that, and raises the same
-        failure; in a rebalance callback, it returns at once.
+        failure; in a rebalance callback or a worker's handler or hook, it returns at once.
 
         Args:
             timeout: seconds for all of that, except for the time that ``on_revoked`` takes.

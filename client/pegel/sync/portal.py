@@ -146,7 +146,8 @@ class Portal(Caller):
             )
         self.has_thread = True
         self.locks = SharedLocks()
-        self._closing_threads: list[threading.Thread] = []  # in the order of their calls
+        self._closing_threads: set[threading.Thread] = set()
+        self._may_stop = threading.Lock()  # is never released
         self._loop = uvloop.new_event_loop()
         self._closed = False
         # Not ``Thread.is_alive``: if a signal handler raises during that call, Python before 3.13
@@ -237,15 +238,13 @@ class Portal(Caller):
         except RuntimeError:
             closing.close()
             raise
-        self._closing_threads.append(caller)
-        is_first = self._closing_threads[0] is caller
         try:
+            self._closing_threads.add(caller)
             self.call_closing(closing)
-        finally:
-            if is_first:
+        finally:  # the thread serves the callers until the last one has its outcome
+            self._closing_threads.discard(caller)
+            if not self._closing_threads and self._may_stop.acquire(blocking=False):
                 self.stop()
-            else:  # it has only waited, and may do so again
-                self._closing_threads.remove(caller)
 
     def _wait(self, inbox: _Inbox) -> Callable[[], None] | None:
         """Return the inbox's next item; raise ClosedError if the client's thread ends first."""

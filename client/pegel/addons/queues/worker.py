@@ -29,6 +29,7 @@ from pegel.addons.queues.work_options import WorkOptions
 from pegel.cluster.ending import cause_of, current_ending, ending_as
 from pegel.cluster.patience import Ending
 from pegel.errors import ClosedError, PegelError, TopicNotFoundError
+from pegel.runtime.caller import running_callback
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.sigterm import SIGTERM
 from pegel.runtime.timeouts import BroadcastEvent, end_tasks
@@ -99,7 +100,7 @@ class Worker:
 
     async def run(self) -> None:
         """Work until it is stopped, and then finish the jobs in progress. Raises PegelError."""
-        with SIGTERM.watched():
+        with SIGTERM.watched(), running_callback():
             # This task is cancelled only if all tasks are, as at the end of ``asyncio.run``.
             sentinel = asyncio.create_task(asyncio.Event().wait(), name="notice the loop's end")
             try:
