@@ -200,7 +200,7 @@ class AsyncClient:
                 await self._closes.wait(self._longest_close())
 
     def _longest_close(self) -> float:
-        """Seconds that closing can take, apart from callbacks."""
+        """The longest time that closing takes, in seconds, not counting the user's callbacks."""
         for_records = max((one._sender.longest_wait for one in self._producers), default=0.0)
         return for_records + self._cluster.options.request_timeout + 2 * SHORT_WAIT
 

@@ -14,7 +14,7 @@ from pegel.errors import PegelError
 
 
 class OverlappingCloses:
-    """The calls that close ``what``: the first does the work, and the others get its outcome."""
+    """Passes the outcome of the first ``close`` call to the calls that arrive while it runs."""
 
     def __init__(self, what: str) -> None:
         self._what = what
@@ -23,12 +23,12 @@ class OverlappingCloses:
 
     @property
     def is_running(self) -> bool:
-        """Whether a first caller is closing; on another event loop, it may never go on."""
+        """Whether the first call is running on this event loop. Another loop may have stopped."""
         return self._loop is asyncio.get_running_loop()
 
     @contextmanager
     def first(self) -> Iterator[None]:
-        """The block in which the first caller closes."""
+        """Wrap the work of the first call. When the block ends, waiting calls get its outcome."""
         self._loop = asyncio.get_running_loop()
         try:
             yield
@@ -42,10 +42,10 @@ class OverlappingCloses:
             self._end(None)
 
     async def wait(self, timeout: float) -> None:
-        """Wait for the first caller, while ``is_running`` is true.
+        """Wait until the first call ends. Call this only if ``is_running`` is true.
 
         Args:
-            timeout: seconds that closing can take, apart from callbacks.
+            timeout: the longest time to wait, in seconds.
 
         Raises:
             PegelError: the first caller's failure, or that caller has not finished.

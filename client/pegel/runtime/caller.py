@@ -19,7 +19,8 @@ Caller = threading.Thread | asyncio.Task[object] | None
 
 # The thread that called the synchronous client.
 calling_thread: ContextVar[threading.Thread | None] = ContextVar("calling_thread", default=None)
-# Set until the callback ends. Tasks that the callback starts inherit the event, and may outlive it.
+# An event that is set while a callback runs. A plain boolean would stay true in the tasks that the
+# callback has started, because each task has its own copy of the context.
 _callback_runs: ContextVar[threading.Event | None] = ContextVar("callback_runs", default=None)
 # For each task that acts for another caller, that caller.
 _principals: dict[Caller, Caller] = {}
@@ -42,7 +43,7 @@ def acting_for(caller: Caller, task: asyncio.Task[Any]) -> Iterator[None]:
 
 @contextmanager
 def running_callback() -> Iterator[None]:
-    """A block that runs code of the program for which closing a client would wait."""
+    """Mark a block that runs the user's callbacks; see ``is_in_callback``."""
     runs = threading.Event()
     runs.set()
     token = _callback_runs.set(runs)
@@ -55,7 +56,10 @@ def running_callback() -> Iterator[None]:
 
 
 def is_in_callback() -> bool:
-    """Whether a ``running_callback`` block that has not ended runs or has started the caller."""
+    """Whether the caller is a running callback, or a task that such a callback has started.
+
+    Closing a client waits for callbacks, so a callback must not wait for the client to close.
+    """
     runs = _callback_runs.get()
     return runs is not None and runs.is_set()
 

@@ -28,9 +28,9 @@ class KilledError(BaseException):
 
 
 class Slowest(Random):
-    """As ``SimDisk.random``, makes every job take as long as ``SimDisk.slow`` allows."""
+    """A generator for ``SimDisk.random`` that delays every job by the whole ``SimDisk.slow``."""
 
-    # Without this, ``sample`` would wait for ``random`` to return less than 1.
+    # Makes ``sample`` use random bits. Otherwise it loops until ``random`` returns less than 1.
     getrandbits = Random.getrandbits
 
     def random(self) -> float:
