@@ -33,19 +33,9 @@ _HELPERS = ("tests.", "dev.")
 _STARTS_NODES = "dev.support.node."
 _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
 # Tests that expect a result which has been changed on purpose since, each with the reason.
-OUTDATED: dict[str, str] = {
-    "tests/bench/test_default_command.py"
-    "::test_an_option_of_other_commands_is_answered_with_their_names": (
-        "it expects `pegel bench` to refuse --acks, which that command now takes"
-    ),
-    "tests/dev/test_tools.py::test_a_tool_that_is_also_a_target_is_run_with_its_arguments": (
-        "it runs the release's Makefile, which needs the release's own kernel.c"
-    ),
-}
+OUTDATED: dict[str, str] = {}
 # Helpers of the release that are wrong, each with the reason. Today's files take their place.
-REPLACED: dict[str, str] = {
-    "dev/support/memory_disk.py": "the internal interface of disks has gained `sync_together`",
-}
+REPLACED: dict[str, str] = {}
 
 
 def public_names(release: Interface) -> set[str]:

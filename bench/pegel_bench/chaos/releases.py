@@ -24,6 +24,7 @@ COMMITS = {
     "0.5.0": "7d26553e",
     "0.6.0": "478798b1",
     "0.7.0.dev1": "04387064",
+    "0.7.0": "131cf741",
 }
 # By data directory format: the first release that wrote it.
 RELEASES = {
