@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 import time
 from bisect import bisect_left
 from typing import TYPE_CHECKING
@@ -10,6 +9,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from pegel.consumer.consumer import Consumer
     from pegel.types import ConsumerBatch, TopicPartition
+
+_NO_END = 2**63 - 1  # Offsets have 64 bits, also where sys.maxsize has 32.
 
 
 class Limits:
@@ -24,7 +25,7 @@ class Limits:
         idle: float | None,
         timeout: float,
     ) -> None:
-        self.left = sys.maxsize if records is None else records
+        self.left = _NO_END if records is None else records
         self.ends_by_itself = at_end or until is not None or idle is not None
         self._at_end, self._until, self._idle, self._timeout = at_end, until, idle, timeout
         self._ends: dict[TopicPartition, int] = {}
@@ -35,7 +36,7 @@ class Limits:
         """Return how many of the batch's first records are wanted."""
         self._idle_since = None
         # Records written after the end offsets were determined are not wanted.
-        count = min(self.left, bisect_left(batch.offsets, self._ends.get(tp, sys.maxsize)))
+        count = min(self.left, bisect_left(batch.offsets, self._ends.get(tp, _NO_END)))
         if self._until is not None:
             times = batch.timestamps
             late = next((i for i in range(count) if times[i] >= self._until), None)

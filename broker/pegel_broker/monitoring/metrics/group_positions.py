@@ -7,7 +7,6 @@ Groups with members come first, and then those that have committed most recently
 from __future__ import annotations
 
 import math
-import sys
 from bisect import insort
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple, Protocol
@@ -125,7 +124,7 @@ def _rank(group: Group) -> float:
     """Lower ranks come first. Nothing tells when a group without offsets was last used."""
     if group.members:
         return -math.inf
-    return -group.offsets.last_commit_ms() if len(group.offsets) else -sys.maxsize
+    return -group.offsets.last_commit_ms() if len(group.offsets) else -(2**63)
 
 
 def _subscribed_topics(group: Group) -> Collection[str]:
