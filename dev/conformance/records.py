@@ -17,8 +17,6 @@ import struct
 from collections.abc import Mapping
 from typing import Any
 
-import crc32c
-
 from dev.conformance.names import Names, large
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
@@ -32,6 +30,7 @@ from pegel.protocol.record_batch.compression import Codec, CorruptBatchError, co
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.schema import Records
+from pegel.runtime.checksum import crc32c
 
 _HEADER = struct.Struct(">qiibIhiqqqhii")
 _CRC = struct.Struct(">I")
@@ -73,7 +72,7 @@ def build_records(data: Any, names: Names) -> bytes:
         fields = {key: names.clock.real(value) for key, value in header.items()}
         _HEADER.pack_into(batch, 0, *read_header(batch)._replace(**fields))
         if "crc" not in fields:
-            _CRC.pack_into(batch, _CRC_AT, crc32c.crc32c(bytes(batch[_CRC_AT + 4 :])))
+            _CRC.pack_into(batch, _CRC_AT, crc32c(bytes(batch[_CRC_AT + 4 :])))
     return bytes(batch[: len(batch) - cut])
 
 

@@ -34,7 +34,7 @@ def _counts(objects: list[object]) -> array[int]:
 
 def main() -> None:
     # With another checksum, large batches count as damaged, but the kernel still makes the call.
-    sys.modules["crc32c"] = stand_in = ModuleType("crc32c")
+    sys.modules["pegel"] = sys.modules["pegel.runtime.checksum"] = stand_in = ModuleType("pegel")
     vars(stand_in)["crc32c"] = zlib.crc32
     sys.path.insert(0, sys.argv[1])
     kernel, calls = importlib.import_module("_pegel_kernel"), pickle.load(sys.stdin.buffer)

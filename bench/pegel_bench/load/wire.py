@@ -14,8 +14,6 @@ import struct
 import time
 from dataclasses import dataclass
 
-import crc32c
-
 from pegel.errors import to_error_code
 from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
@@ -24,6 +22,7 @@ from pegel.protocol.record_batch import Codec
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
 from pegel.protocol.record_batch.compression import decompress
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel.runtime.checksum import crc32c
 from pegel_bench.load.access import entered
 from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.load.values import Values
@@ -106,8 +105,8 @@ def records_checksum(buffer: memoryview, position: int, header: BatchHeader) -> 
     """
     records = buffer[position + HEADER_SIZE : position + header.size]
     if header.codec is Codec.NONE:
-        return crc32c.crc32c(records)
-    return crc32c.crc32c(decompress(header.codec, records, _RECORDS_BYTES_MAX))
+        return crc32c(records)
+    return crc32c(decompress(header.codec, records, _RECORDS_BYTES_MAX))
 
 
 def answer_offset(topic: str) -> int:

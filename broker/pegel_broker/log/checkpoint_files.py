@@ -9,7 +9,7 @@ import struct
 import uuid
 from collections.abc import Iterable, Mapping
 
-import crc32c
+from pegel.runtime.checksum import crc32c
 
 RECOVERY_POINT_FILE = "recovery-point-offset-checkpoint"
 HIGH_WATERMARK_FILE = "replication-offset-checkpoint"
@@ -83,7 +83,7 @@ def decode_offsets(data: bytes) -> dict[tuple[str, int], int]:
 
 
 def _lines_checksum(lines: Iterable[str]) -> int:
-    return int(crc32c.crc32c("\n".join(lines).encode()))
+    return crc32c("\n".join(lines).encode())
 
 
 def encode_epochs(entries: Iterable[tuple[int, int]]) -> bytes:
@@ -99,12 +99,12 @@ def decode_epochs(data: bytes) -> list[tuple[int, int]]:
 
 def encode_checksum(data: bytes) -> bytes:
     """The CRC-32C of a file's content, as text."""
-    return b"%08x\n" % crc32c.crc32c(data)
+    return b"%08x\n" % crc32c(data)
 
 
 def checksum_of(data: bytes) -> bytes:
     """Return the content of the checksum file for a ``.txnindex`` file with this content."""
-    return _INDEX_CHECKSUM.pack(len(data), crc32c.crc32c(data))
+    return _INDEX_CHECKSUM.pack(len(data), crc32c(data))
 
 
 def matches_checksum(data: bytes, checksum: bytes) -> bool:

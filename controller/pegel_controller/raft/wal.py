@@ -20,8 +20,8 @@ from dataclasses import dataclass, field, replace
 from enum import IntEnum
 
 import msgpack
-from crc32c import crc32c
 
+from pegel.runtime.checksum import crc32c
 from pegel.runtime.disk import Disk, File
 from pegel.runtime.disk_retry import lacks_room
 from pegel_controller.raft.errors import RaftError

@@ -7,8 +7,7 @@ from __future__ import annotations
 
 import struct
 
-from crc32c import crc32c
-
+from pegel.runtime.checksum import crc32c
 from pegel_controller.raft.errors import RaftError
 
 _HEADER = struct.Struct(">II")

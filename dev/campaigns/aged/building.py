@@ -11,13 +11,12 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-import crc32c
-
 import pegel
 from dev.campaigns.aged import history as names
 from dev.campaigns.aged.history import Batch, History
 from pegel.protocol.partitioning import partition_for
 from pegel.protocol.record_batch.batch import read_header
+from pegel.runtime.checksum import crc32c
 from pegel.testing import LocalCluster
 from pegel_bench.chaos.transactional_copy import TransactionalCopy
 from pegel_bench.kafka import KafkaCluster
@@ -156,5 +155,5 @@ def _crc(path: Path, size: int) -> int:
     crc = 0
     with path.open("rb") as file:
         while chunk := file.read(min(size - file.tell(), _CHUNK_BYTES)):
-            crc = crc32c.crc32c(chunk, crc)
+            crc = crc32c(chunk, crc)
     return crc

@@ -11,12 +11,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import count
 
-import crc32c
-
 from pegel.protocol.partitioning import partition_for
 from pegel.protocol.record_batch.batch import HEADER_SIZE, set_base_offset, set_leader_epoch
 from pegel.protocol.record_batch.control import EndMarker, encode_marker
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel.runtime.checksum import crc32c
 
 # Partitions of EVENTS: the first have a nearly full segment, then come two with many producers.
 EVENTS, FULL_PARTITIONS, ABORTS, PRODUCERS, EVENT_PARTITIONS = "events", 3, 3, 4, 5
@@ -201,4 +200,4 @@ def _batch(
         )
         + records
     )
-    return _BEFORE_CRC.pack(offset, len(checked) + 9, 0, 2, crc32c.crc32c(checked)) + checked
+    return _BEFORE_CRC.pack(offset, len(checked) + 9, 0, 2, crc32c(checked)) + checked

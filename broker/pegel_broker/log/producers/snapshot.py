@@ -18,8 +18,7 @@ from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain, groupby
 
-import crc32c
-
+from pegel.runtime.checksum import crc32c
 from pegel_broker.log.columns import column, positions_after
 from pegel_broker.log.producers.producer import Producer, ProducerSummary
 from pegel_broker.log.producers.snapshot_part import ENTRY, SnapshotPart, encode_producer, split
@@ -64,7 +63,7 @@ class Snapshot:
             raise SnapshotError(f"version {version} is not known")
         if len(data) != _position(entries):
             raise SnapshotError(f"{entries} entries do not fit {len(data)} bytes")
-        if crc32c.crc32c(memoryview(data)[_CRC_END:]) != crc:
+        if crc32c(memoryview(data)[_CRC_END:]) != crc:
             raise SnapshotError("wrong checksum")
         ids = column(data, _HEAD.size, ENTRY.size, entries, "q")
         repeated = 0
@@ -150,9 +149,9 @@ def _position(entry: int) -> int:
 
 
 def _with_head(pieces: list[bytes], entries: int) -> bytes:
-    crc = crc32c.crc32c(_HEAD.pack(0, 0, entries)[_CRC_END:])
+    crc = crc32c(_HEAD.pack(0, 0, entries)[_CRC_END:])
     for piece in pieces:
-        crc = crc32c.crc32c(piece, crc)
+        crc = crc32c(piece, crc)
     return b"".join([_HEAD.pack(_VERSION, crc, entries), *pieces])
 
 

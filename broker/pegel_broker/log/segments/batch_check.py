@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from crc32c import crc32c
-
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
     MAGIC,
     NO_TIMESTAMP,
 )
 from pegel.protocol.record_batch.kernel import CHECKSUMS, DETAILS, GAPS, UNLIMITED, Run
+from pegel.runtime.checksum import crc32c
 from pegel.runtime.disk import Buffer
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs

@@ -6,8 +6,6 @@ only at the first batch of a run, and the kernel finds the batches that continue
 
 from __future__ import annotations
 
-from crc32c import crc32c
-
 from pegel.protocol.record_batch.batch import (
     CHECKSUM_FROM,
     CONTROL,
@@ -23,6 +21,7 @@ from pegel.protocol.record_batch.batch import (
 )
 from pegel.protocol.record_batch.compression import Buffer
 from pegel.protocol.record_batch.kernel import GAPS, UNLIMITED, Run, scan
+from pegel.runtime.checksum import crc32c
 
 
 def overlap_problem(next_offset: int, following_base: int) -> str:

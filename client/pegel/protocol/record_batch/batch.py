@@ -10,10 +10,9 @@ import struct
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from crc32c import crc32c
-
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.compression import Buffer, Codec, CorruptBatchError
+from pegel.runtime.checksum import crc32c
 
 MAGIC: Final = 2
 HEADER_SIZE: Final = 61

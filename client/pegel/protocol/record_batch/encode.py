@@ -14,11 +14,10 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from crc32c import crc32c
-
 from pegel.protocol.record_batch.batch import HEADER_SIZE, LENGTH_OVERHEAD, MAGIC
 from pegel.protocol.record_batch.compression import Codec, compress
 from pegel.protocol.record_batch.varint import TABLE_SIZE, VARINTS
+from pegel.runtime.checksum import crc32c
 
 Headers = Sequence[tuple[str, bytes | None]]
 

@@ -10,8 +10,6 @@ import struct
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable
 
-import crc32c
-
 from pegel.protocol.record_batch.batch import (
     HEADER_SIZE,
     LENGTH_OVERHEAD,
@@ -27,6 +25,7 @@ from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_sectio
 from pegel.protocol.record_batch.examine import list_records
 from pegel.protocol.record_batch.varint import decode as read_varint
 from pegel.protocol.record_batch.varint import encode as varint
+from pegel.runtime.checksum import crc32c
 
 _HEADER = struct.Struct(">qiibIhiqqqhii")
 _CODEC_MASK, _LOG_APPEND_TIME, _DELETE_HORIZON = 0x07, 0x08, 0x40
@@ -243,7 +242,7 @@ def _batch(
         count,
     )
     with memoryview(batch) as view:
-        batch[17:21] = crc32c.crc32c(view[21:]).to_bytes(4, "big")
+        batch[17:21] = crc32c(view[21:]).to_bytes(4, "big")
     return batch
 
 

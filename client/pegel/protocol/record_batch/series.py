@@ -10,8 +10,6 @@ from __future__ import annotations
 
 from typing import Final
 
-from crc32c import crc32c
-
 from pegel.protocol.record_batch.batch import (
     CHECKSUM_FROM,
     HEADER_SIZE,
@@ -22,6 +20,7 @@ from pegel.protocol.record_batch.batch import (
 )
 from pegel.protocol.record_batch.columns import RecordColumns
 from pegel.protocol.record_batch.records import read_records
+from pegel.runtime.checksum import crc32c
 
 _TRANSACTIONAL: Final = 0x10
 

@@ -509,10 +509,10 @@ static PyStructSequence_Desc keys_description = {"_pegel_kernel.Keys", NULL, key
 
 PyMODINIT_FUNC PyInit__pegel_kernel(void) {
     has_crc_instruction = FIND_CRC_INSTRUCTION();
-    PyObject *package = PyImport_ImportModule("crc32c");
-    if (!package) return NULL;
-    package_crc32c = PyObject_GetAttrString(package, "crc32c");
-    Py_DECREF(package);
+    PyObject *checksums = PyImport_ImportModule("pegel.runtime.checksum");
+    if (!checksums) return NULL;
+    package_crc32c = PyObject_GetAttrString(checksums, "crc32c");
+    Py_DECREF(checksums);
     if (!package_crc32c || !(run_type = PyStructSequence_NewType(&run_description)) ||
         !(keys_type = PyStructSequence_NewType(&keys_description))) {
         return NULL;

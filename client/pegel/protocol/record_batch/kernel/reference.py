@@ -8,8 +8,6 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from crc32c import crc32c
-
 from pegel.protocol.record_batch.batch import (
     CHECKSUM_FROM,
     CONTROL,
@@ -25,6 +23,7 @@ from pegel.protocol.record_batch.batch import (
     read_header,
 )
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
+from pegel.runtime.checksum import crc32c
 
 # The options of ``scan``.
 GAPS: Final = 1
