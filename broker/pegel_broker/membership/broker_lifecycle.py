@@ -279,6 +279,7 @@ class BrokerSession:
             shortfalls=self._status.shortfalls() if wants_fence or self._wants_shutdown else (),
             may_wait=sent_at < self._may_wait_until,
             load=self._load_meter.read(),
+            capacity=self._registration.capacity,
         )
         if self._awaits_successors and not request.may_wait:
             _log.warning(

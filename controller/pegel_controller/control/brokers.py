@@ -200,6 +200,7 @@ class BrokerControl:
             advertised_http_port=request.advertised_http_port,
             encrypted=request.encrypted,
             listeners=request.listeners,
+            capacity=request.capacity,
         )
         proposed.apply([registered])
         session = Session(now + self.options.session_timeout, features=supported_features)

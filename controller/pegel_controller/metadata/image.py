@@ -9,12 +9,14 @@ from pegel.protocol.immutable import immutable
 from pegel_controller.metadata.extension import SHARED_STATE, ExtensionRecord, ExtensionState
 from pegel_controller.metadata.records import (
     NO_RENEWAL,
+    UNBOUNDED,
     BrokerFencedRecord,
     BrokerOfflineDirsRecord,
     BrokerRegisteredRecord,
     BrokerShutdownRequestedRecord,
     BrokerUnfencedRecord,
     BrokerUnregisteredRecord,
+    Capacity,
     ClusterIdRecord,
     ConfigRecord,
     ControllerRegisteredRecord,
@@ -178,6 +180,7 @@ class BrokerState(Wire):
     encrypted: bool = False  # clients have to use TLS on `port`
     # Name, host and port of each client listener; empty for releases that had only one.
     listeners: tuple[tuple[str, str, int], ...] = ()
+    capacity: Capacity = UNBOUNDED
 
     @property
     def eligible(self) -> bool:
@@ -401,6 +404,7 @@ class _Builder:
                     advertised_http_port=r.advertised_http_port,
                     encrypted=r.encrypted,
                     listeners=r.listeners,
+                    capacity=r.capacity,
                 )
                 self._last_broker_epoch = r.broker_epoch
             case BrokerFencedRecord(node_id):

@@ -85,6 +85,20 @@ class EntryTimeRecord(Record):
     answer: bytes = b""
 
 
+@immutable
+class Capacity(Wire):
+    """How many replicas a broker can hold; -1 if it has no bound, as before 0.8.0.
+
+    `memory_bytes` is the memory from which the bound follows, or -1 if an operator has set it.
+    """
+
+    replicas_max: int = -1
+    memory_bytes: int = -1
+
+
+UNBOUNDED = Capacity()
+
+
 @_declare(10)
 @immutable
 class BrokerRegisteredRecord(Record):
@@ -105,6 +119,7 @@ class BrokerRegisteredRecord(Record):
     advertised_http_port: int = -1
     encrypted: bool = False
     listeners: tuple[tuple[str, str, int], ...] = ()
+    capacity: Capacity = UNBOUNDED
 
 
 @_declare(11)

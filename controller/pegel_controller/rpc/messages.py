@@ -11,6 +11,7 @@ from uuid import UUID
 
 from pegel.protocol.immutable import immutable
 from pegel_controller.metadata.history import Event
+from pegel_controller.metadata.records import UNBOUNDED, Capacity
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change
 from pegel_controller.rpc.credential_messages import (
@@ -81,6 +82,7 @@ class RegisterBrokerRequest(Wire):
     listeners: tuple[tuple[str, str, int], ...] = ()
     known_incarnations: tuple[UUID, ...] = ()
     address_check: AddressCheck = AddressCheck.NOT_NEEDED
+    capacity: Capacity = UNBOUNDED
 
 
 @immutable
@@ -117,6 +119,7 @@ class HeartbeatRequest(Wire):
     earlier releases use it. `wall_ms`: its host's clock; -1 from an earlier release.
     `shortfalls`: of its followers, if it asks to be fenced or to shut down. `may_wait`: its
     shutdown may be put off until each of its partitions has a complete successor.
+    `capacity`: as in the registration, which a controller of an earlier release may have recorded.
     """
 
     broker_id: int
@@ -138,6 +141,7 @@ class HeartbeatRequest(Wire):
     shortfalls: tuple[Shortfall, ...] = ()
     may_wait: bool = False
     load: ProcessorLoad = NO_LOAD
+    capacity: Capacity = UNBOUNDED
 
 
 @immutable
