@@ -19,6 +19,7 @@ from typing import Generic, Protocol, TypeVar
 
 from pegel.runtime.callbacks import ignore
 from pegel.runtime.disk import Disk
+from pegel.runtime.disk_progress import progress_reporter
 from pegel.runtime.disk_retry import is_temporary
 
 T = TypeVar("T")
@@ -121,9 +122,11 @@ def _sync_round(
     disk: Disk, needs: Sequence[Syncable], on_synced: Callable[[], None]
 ) -> dict[Syncable, Exception]:
     """Sync each of ``needs`` once, and return the failures."""
+    note_progress = progress_reporter()
 
     def sync(need: Syncable) -> None:
         need.sync(disk)
+        note_progress()
         on_synced()
 
     distinct = list(dict.fromkeys(needs))

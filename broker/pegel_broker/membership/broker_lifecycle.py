@@ -40,7 +40,7 @@ REGISTER_RETRY = 0.100
 # Seconds after which a response is late. The broker then looks for another active controller, and
 # prepares for the end of its lease, but it goes on waiting for the response.
 HEARTBEAT_LATE_AFTER = 0.600
-# If its disk has not responded to any write or read for this long (broker.disk.timeout.ms), a
+# If an operation on its disk has not returned for this long (broker.disk.timeout.ms), a
 # broker asks to be fenced, so that others become leaders: it cannot acknowledge anything, or can
 # serve only what is in memory. It keeps its session, and returns as soon as the disk responds.
 DISK_STALL_MAX = 10.0

@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterable, Sequence
 from queue import SimpleQueue
 from typing import Any, Generic, Protocol, TypeVar
 
+from pegel.runtime.disk_progress import note_progress
 from pegel.runtime.file_identity import file_identity
 from pegel.runtime.output_buffer import unfilled
 from pegel.runtime.sync_threads import SyncThreads
@@ -407,6 +408,7 @@ def _sync(fd: int, sync: Callable[[int], None]) -> None:
             sync(fd)
     except OSError as error:
         raise SyncError(error.errno, error.strerror) from error
+    note_progress()
 
 
 class _FileLock:
@@ -461,6 +463,7 @@ class RealDisk:
                 rest = rest[os.write(fd, rest) :]
             if not _full_sync(fd):
                 os.fsync(fd)
+            note_progress()
         except OSError:
             with contextlib.suppress(OSError):  # on a full disk, it would take up space
                 os.remove(aside)
@@ -492,6 +495,12 @@ class RealDisk:
         os.remove(path)
 
     def remove_tree(self, path: str) -> None:
+        if not os.path.islink(path):
+            # Each large file takes a while, and a log may have thousands.
+            for name in os.listdir(path):
+                with contextlib.suppress(OSError):  # ``rmtree`` removes or reports what is left.
+                    os.remove(f"{path}/{name}")
+                note_progress()
         shutil.rmtree(path)
 
     def sync_directory(self, path: str) -> None:

@@ -534,3 +534,20 @@ async def test_compaction_checks_a_batch_that_damage_has_turned_into_a_marker() 
     await _fill(log, _updates(8, 60, 4), Codec.NONE)
     await Cleaner(h.world, manager).clean(log)
     assert log.damage is not None
+
+
+async def test_the_logged_sizes_leave_out_what_is_appended_during_the_pass(caplog) -> None:
+    harness = Harness()
+    manager = await harness.manager()
+    log = manager.create("t", 0, TOPIC_ID, _compacted())
+    await _fill(log, [(b"key", b"%d" % number) for number in range(60)], Codec.NONE)
+    closed = sum(segment.size for segment in log.segments[:-1])
+    active = log.segments[-1].base_offset
+    with caplog.at_level("INFO", "pegel.broker"):
+        cleaning = asyncio.ensure_future(Cleaner(harness.world, manager).clean(log))
+        await asyncio.sleep(0)
+        log.append_as_leader(_batch([(b"late", bytes(300))]), 0, NOW)
+        await cleaning
+    left = sum(segment.size for segment in log.segments if segment.base_offset < active)
+    assert left < closed
+    assert f"{closed} bytes have become {left}" in caplog.text

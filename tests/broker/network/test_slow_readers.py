@@ -350,7 +350,7 @@ async def test_a_disk_that_hangs_during_a_response_delays_nobody_else(
         client, other = await _slow_client(node), await node.connect()
         await _begin(node, client)
         node.disk.cached = False
-        reads = _log(node).checkpoints.directory.reads._queue
+        reads = _log(node).checkpoints.directory.reads._queue._queue
         assert isinstance(reads, LoopDiskQueue)
         reads.hold()
         with pytest.raises(asyncio.IncompleteReadError):

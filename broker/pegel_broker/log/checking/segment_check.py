@@ -168,7 +168,7 @@ class SegmentCheck:
 
     async def _read(self, path: str, position: int, call: Callable[[], T]) -> T:
         done: asyncio.Future[T] = asyncio.get_running_loop().create_future()
-        self._directory.read(call, lambda outcome: outcome.settle(done))
+        self._directory.reads.run(call, lambda outcome: outcome.settle(done))
         try:
             result = await done
         except OSError as error:

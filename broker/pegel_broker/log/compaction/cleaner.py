@@ -244,7 +244,6 @@ class Cleaner:
             return False
         if not spans or not _may_compact(log):
             return True
-        before = log.size_bytes
         start, state = max(log.cleaned_offset, log.log_start_offset), log.state
         known_from = state.transactions_known_from
         transactions = decisions.Transactions(
@@ -278,12 +277,12 @@ class Cleaner:
         finally:
             keys.release()
         _log.info(
-            "compacted %s-%d up to offset %d: %d bytes of %d are left",
+            "compacted %s-%d up to offset %d: %d bytes have become %d",
             log.topic,
             log.partition,
             log.cleaned_offset,
-            log.size_bytes,
-            before,
+            work.bytes_before,
+            work.bytes_after,
         )
         return True
 
@@ -327,7 +326,7 @@ class Cleaner:
         while self._must_wait():  # noqa: ASYNC110 (the other work knows nothing of the cleaner)
             await asyncio.sleep(WAIT_CHECK)
         if self._queue is None:
-            self._queue = self._world.new_disk_queue("log-cleaner")
+            self._queue = self._logs.new_queue("log-cleaner")
         result, used = await self._queue.submit(partial(_timed, call, self._world.thread_time))
         self._used += used
         before, self._loop_time = self._loop_time, self._world.thread_time()

@@ -47,6 +47,10 @@ class CompactionPass:
     ``keys`` must be empty. ``rules`` returns the current ``Rules`` without any producer state. For
     each chunk of batches that it reads, the pass adds the state of the producers that wrote those
     batches.
+
+    Attributes:
+        bytes_before: the size of the segments that the pass has reached, before it changed them.
+        bytes_after: their size now. Delete horizons and compression can make a segment larger.
     """
 
     def __init__(
@@ -71,6 +75,7 @@ class CompactionPass:
         self._segments = {span.base: by_base[span.base] for span in spans}
         self._newest = by_base[spans[-1].base]
         self._next_bases = {span.base: span.next_base for span in spans}
+        self.bytes_before = self.bytes_after = 0
 
     async def run(self) -> int:
         """Run the pass, and return the offset up to which the log is clean afterwards.
@@ -83,6 +88,7 @@ class CompactionPass:
         """
         await self._read_keys()
         reached = [span for span in self._spans if span.base < self._keys.end_offset]
+        self.bytes_before = self.bytes_after = sum(span.size for span in reached)
         directory = self._log.checkpoints.directory
         max_bytes = min(self._log.config.roll_bytes, directory.space.segment_bytes_max)
         for group in decisions.group(reached, max_bytes=max_bytes, max_offsets=MAX_RELATIVE_OFFSET):
@@ -226,8 +232,8 @@ class CompactionPass:
         self._segments[writer.segment.base_offset] = writer.segment
         if self._newest is old[-1]:
             self._newest = writer.segment
-        # Delete horizons and compression can make a rewritten segment larger than it was.
         removed = sum(segment.size for segment in old) - writer.segment.size
+        self.bytes_after -= removed
         self._stats.compaction_removed_bytes += max(0, removed)
         # The replacement must finish even if the pass is cancelled, because a truncation may be
         # waiting for the replacement.

@@ -61,8 +61,6 @@ class AppendSyncs:
         self._observe = observe
         self._on_failed = on_failed
         self._free = list(reversed(queues))
-        # For each busy queue: when its round began, or when the latest of its syncs returned.
-        self._progress_at: dict[RetryingDiskQueue, float] = {}
         self._waiting: dict[SyncedLog, None] = {}
         self._is_stopped = False
         self._loop = asyncio.get_running_loop()
@@ -72,10 +70,6 @@ class AppendSyncs:
         if not self._waiting:
             self._loop.call_soon(self._begin_rounds)
         self._waiting[log] = None
-
-    def stalled_seconds(self, now: float) -> float:
-        """Return the longest time for which a round has waited without any sync returning."""
-        return now - min(self._progress_at.values(), default=now)
 
     def stop(self) -> None:
         """Begin no further round, and report no further sync to the logs."""
@@ -88,25 +82,18 @@ class AppendSyncs:
             for log in logs:
                 del self._waiting[log]
             queue = self._free.pop()
-            self._progress_at[queue] = self._now()
-            sync = partial(self._sync, queue, [log.take_sync() for log in logs])
+            sync = partial(self._sync, [log.take_sync() for log in logs])
             queue.insist(sync, partial(self._on_round_ended, queue, logs))
 
-    def _sync(self, queue: RetryingDiskQueue, works: list[Callable[[], Phases[None]]]) -> float:
-        """Run a round in ``queue``, and return how many seconds it took."""
-
-        def on_synced() -> None:
-            self._progress_at[queue] = self._now()
-            self._on_synced()
-
+    def _sync(self, works: list[Callable[[], Phases[None]]]) -> float:
+        """Run a round, and return how many seconds it took."""
         began = self._now()
-        run_all(self._disk, [begin() for begin in works], on_synced)
+        run_all(self._disk, [begin() for begin in works], self._on_synced)
         return self._now() - began
 
     def _on_round_ended(
         self, queue: RetryingDiskQueue, logs: list[SyncedLog], outcome: DiskResult[float]
     ) -> None:
-        del self._progress_at[queue]
         self._free.append(queue)
         if outcome.error is not None:
             self._on_failed(outcome.error)

@@ -19,7 +19,9 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime import World
 from pegel.runtime.disk import Disk, DiskResult, File
+from pegel.runtime.disk_progress import note_progress
 from pegel.runtime.disk_retry import RetryingDiskQueue, is_temporary, lacks_room
+from pegel.runtime.disk_watch import WatchedQueue
 from pegel.runtime.reserved_space import AUTOMATIC, ReservedSpace
 from pegel.runtime.turn_budget import TurnBudget
 from pegel_broker.log.directory import append_syncs
@@ -75,6 +77,7 @@ PAUSE_CREDIT = 1.0
 # The logs of a write acknowledge their records in one turn of the event loop, which takes about
 # 10 ms for this many. Further logs come first in the next write.
 LOGS_PER_WRITE = 1_000
+_BACKGROUND = "log-background"
 
 
 class WriteBatch:
@@ -216,10 +219,16 @@ class LogDirectory:
         self.unwritten_bytes = 0
         self.room = DiskReserve(reserve)
         self.reserved_space = ReservedSpace(world.disk, path)
+        self._watched = {
+            name: WatchedQueue(world.new_disk_queue(name), world.clock.monotonic)
+            for name in ("log-write", _BACKGROUND, "log-read", *append_syncs.QUEUES)
+        }
         self._queues = [
-            RetryingDiskQueue(world.new_disk_queue(name), partial(self._on_shortage, name))
-            for name in ("log-write", "log-background", "log-read", *append_syncs.QUEUES)
+            RetryingDiskQueue(queue, partial(self._on_shortage, name))
+            for name, queue in self._watched.items()
         ]
+        # For each queue that holds appends up because of a shortage: when the shortage began.
+        self._short_since: dict[str, float] = {}
         self.writes, self.background, self.reads = self._queues[:3]
         self.synced_files = 0  # shows the progress of a stop
         self.syncs = append_syncs.AppendSyncs(
@@ -245,16 +254,10 @@ class LogDirectory:
         self.on_damage: Callable[[str, int], None] = lambda _topic, _partition: None
         self._dirty: dict[WritableLog, None] = {}
         self._writing: list[WriteBatch] | None = None
-        # When the current write was queued, or when the write queue last finished an operation.
-        self._writing_since = 0.0
         # Until this time, the event loop does no writes itself and leaves all of them to the write
         # queue.
         self._at_once_from = 0.0
         self.read_budget = TurnBudget(READ_BYTES_PER_TURN)
-        self._reading = 0  # The number of unfinished reads.
-        # The start of the current wait for the disk: the time when the latest read finished, or
-        # when a read was requested while no other read was pending.
-        self._reading_since = 0.0
         self._closed = False
         self._scheduled: asyncio.Handle | None = None
         self._cached: deque[tuple[WritableLog, int, int]] = deque()
@@ -387,7 +390,6 @@ class LogDirectory:
                 self._tell_written(batches, took)
                 return
         self._writing = batches
-        self._writing_since = now
         self.writes.insist(partial(self._write_all, batches), self._on_written)
 
     def _write_all(self, batches: list[WriteBatch]) -> float:
@@ -402,7 +404,7 @@ class LogDirectory:
             for segment, buffers in batch.pieces[batch.written_pieces :]:
                 self._writers.of(segment).append(buffers)
                 batch.written_pieces += 1
-                self._writing_since = self.clock.monotonic()
+                note_progress()
         return self.clock.monotonic() - began
 
     def _on_written(self, outcome: DiskResult[float]) -> None:
@@ -452,21 +454,18 @@ class LogDirectory:
             self._cached_bytes = sum([size + CACHED_BATCH_BYTES for _, _, size in self._cached])
 
     def stalled_seconds(self) -> float:
-        """Return for how long the disk has not responded; 0 if no append or read is waiting.
+        """Return for how long the disk has not responded to one of the queues; 0 if all are idle.
 
         The time begins again with each operation that returns, so a long line of writes or syncs
-        is no stall.
-
-        Reads count too: a leader that cannot read is of no use, even if nobody writes. Background
-        work does not count, because it may legitimately take long.
+        is no stall. Every queue counts: a leader that cannot read is of no use, and new logs,
+        truncations and deletions wait for the background queue.
         """
-        now = self.clock.monotonic()
         if self.offline is not None or self.room.exhausted:
             # A full disk still responds, so it does not count as stalled.
             return 0.0
-        writing = now - self._writing_since if self._writing is not None else 0.0
-        reading = now - self._reading_since if self._reading else 0.0
-        return max(writing, reading, self.syncs.stalled_seconds(now))
+        now = self.clock.monotonic()
+        short_for = now - min(self._short_since.values(), default=now)
+        return max(short_for, *[queue.stalled_seconds() for queue in self._watched.values()])
 
     # --- shortages ---
 
@@ -477,7 +476,10 @@ class LogDirectory:
         """
         if error is None:
             self.space.waiting_queues.discard(queue)
+            self._short_since.pop(queue, None)
             return
+        if queue != _BACKGROUND and not lacks_room(error):
+            self._short_since.setdefault(queue, self.clock.monotonic())
         if not self.space.waiting_queues:
             _log.warning("%s: %s; will try again", self.path, error)
         self.space.waiting_queues.add(queue)
@@ -495,19 +497,6 @@ class LogDirectory:
             self.handles.drop_older_half()
 
     # --- other file work ---
-
-    def read(self, call: Callable[[], T], done: Callable[[DiskResult[T]], None]) -> None:
-        """Run ``call`` in the read queue."""
-        if not self._reading:
-            self._reading_since = self.clock.monotonic()
-        self._reading += 1
-
-        def answered(outcome: DiskResult[T]) -> None:
-            self._reading -= 1
-            self._reading_since = self.clock.monotonic()
-            done(outcome)
-
-        self.reads.run(call, answered)
 
     def run(
         self,
@@ -567,8 +556,6 @@ class LogDirectory:
             return
 
         def on_done(outcome: DiskResult[T]) -> None:
-            if queue is self.writes:
-                self._writing_since = self.clock.monotonic()
             error = outcome.error
             if error is None:
                 if done is not None and self.offline is None:

@@ -10,6 +10,7 @@ from functools import partial
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Disk, World
+from pegel.runtime.disk_watch import WatchedQueue
 from pegel.runtime.reserved_space import AUTOMATIC
 from pegel.runtime.steps import Steps
 from pegel_broker.log.checkpoint_files import (
@@ -79,6 +80,7 @@ class LogManager:
         self._logs: dict[tuple[str, int], PartitionLog] = {}
         self._folders: dict[DirectoryCheckpoints, FolderNames] = {}
         self._deleting: dict[tuple[str, int], asyncio.Future[None]] = {}
+        self._other_queues: list[WatchedQueue] = []
         self._closed = False
 
     async def start(
@@ -223,9 +225,16 @@ class LogManager:
         for checkpoints in self._checkpoints:
             await checkpoints.set_aside.remove(name)
 
+    def new_queue(self, name: str) -> WatchedQueue:
+        """Return a queue for further work on the logs' files. It counts for ``stalled_seconds``."""
+        queue = WatchedQueue(self._world.new_disk_queue(name), self._world.clock.monotonic)
+        self._other_queues.append(queue)
+        return queue
+
     def stalled_seconds(self) -> float:
-        """Return the longest time for which any directory has not responded to a request."""
-        return max((d.stalled_seconds() for d in self.directories), default=0.0)
+        """Return the longest time for which a disk has not responded to an operation."""
+        watched: list[LogDirectory | WatchedQueue] = [*self.directories, *self._other_queues]
+        return max((each.stalled_seconds() for each in watched), default=0.0)
 
     @property
     def is_full(self) -> bool:

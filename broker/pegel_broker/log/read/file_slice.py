@@ -109,7 +109,7 @@ class FileSlice:
                 done(data)
 
         file, position = self._file, self._position + start
-        self._directory.read(lambda: file.read(position, size), on_read)
+        self._directory.reads.run(lambda: file.read(position, size), on_read)
 
     @property
     def checked_bytes(self) -> int:

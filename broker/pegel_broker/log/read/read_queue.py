@@ -57,7 +57,7 @@ class ReadQueue:
             else:
                 done.set_exception(error)
 
-        self.directory.read(call, on_done)
+        self.directory.reads.run(call, on_done)
         return done
 
     def later(self, read: Callable[[], T]) -> asyncio.Future[T]:

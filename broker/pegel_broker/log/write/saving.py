@@ -15,6 +15,7 @@ from functools import partial
 
 from pegel.runtime.callbacks import ignore
 from pegel.runtime.disk import Disk
+from pegel.runtime.disk_progress import expect_sync
 from pegel.runtime.log_events import Event
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.phases import Phases, replace_file
@@ -119,6 +120,7 @@ class SavePoint:
                 return
         elif self.size:
             if segment.synced < self.size:
+                expect_sync(min(self.size - segment.synced, TAIL_COST))
                 yield [_ReopenedSegment(segment)]
             yield from save_unsaved(disk, segment, self.unsaved)
             yield from save_aborted(disk, segment, self.aborted)
