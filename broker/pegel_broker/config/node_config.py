@@ -12,6 +12,7 @@ from pegel.runtime.parsing import addresses
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.parsing.settings import without_unit
 from pegel.runtime.web import wrong_url
+from pegel_broker.config.memory_limit import capacity_of
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.config.topic_notation import TOPICS_KEY, NotationError, parse_topics
 from pegel_controller.config import (
@@ -27,6 +28,7 @@ from pegel_controller.config import (
 from pegel_controller.config.listener_keys import NOT_OF_A_LISTENER, PREFIX, listeners_in, own_name
 from pegel_controller.config.principals import principals
 from pegel_controller.control.options import TAKEOVER_GRACE
+from pegel_controller.metadata.records import Capacity
 from pegel_controller.rpc.messages import CreatableTopic
 
 ROLE_BROKER = "broker"
@@ -105,6 +107,8 @@ class NodeConfig:
     forming_wait: float = 0.35
     # Settings without effect, each with the name for the same thing that applies in its place.
     outranked: Mapping[str, str] = field(default_factory=dict, compare=False)
+    # The memory that the node may use, if it is known.
+    memory_bytes: int | None = None
 
     def __post_init__(self) -> None:
         """Raises NodeConfigError."""
@@ -235,6 +239,11 @@ class NodeConfig:
         """
         assert not _declared(name).dynamic, f"{name} is dynamic: use value_now"
         return _value(self.settings, name, listener)
+
+    @property
+    def capacity(self) -> Capacity:
+        setting = self.value_at_start("broker.replicas.max")
+        return capacity_of(self.memory_bytes, setting if isinstance(setting, int) else None)
 
     def number_at_start(self, name: str) -> int:
         value = self.value_at_start(name)

@@ -342,6 +342,7 @@ class BrokerPart:
                 for listener, address in zip(config.listeners, self._advertised, strict=True)
             ),
             known_incarnations=known,
+            capacity=config.capacity,
         )
 
     async def _become_ready(self, address: Address) -> None:

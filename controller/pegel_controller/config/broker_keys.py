@@ -68,6 +68,10 @@ BROKER_CONFIGS = table([
               minimum=1),
     ConfigKey("broker.rack", _T.STRING, None,
               "Rack of the broker. Replicas of a partition are placed in different racks."),
+    ConfigKey("broker.replicas.max", _T.INT, None,
+              "The most replicas that the controller gives this broker; -1: no bound. By default, "
+              "as many as fit into the cgroup's memory limit, or into the machine's memory.",
+              minimum=-1),
     ConfigKey("broker.session.timeout.ms", _T.INT, "2000",
               "Time without heartbeats after which a broker is fenced and others lead. It is "
               "longer, up to 9 seconds, on busy machines: if heartbeats of the broker have been "

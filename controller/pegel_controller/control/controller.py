@@ -13,6 +13,7 @@ from pegel.runtime.steps import Steps
 from pegel_controller.config import is_secret
 from pegel_controller.control import elections, features, handover, reassignment, replacement
 from pegel_controller.control.brokers import BrokerControl, check_epoch
+from pegel_controller.control.capacity import check_room, new_replicas
 from pegel_controller.control.configs import named_twice, plan_configs
 from pegel_controller.control.credentials import plan_credentials
 from pegel_controller.control.drafts import current_plan
@@ -36,7 +37,7 @@ from pegel_controller.control.topics import (
 )
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.history import History
-from pegel_controller.metadata.image import RESOURCE_BROKER, MetadataImage
+from pegel_controller.metadata.image import INTERNAL_TOPICS, RESOURCE_BROKER, MetadataImage
 from pegel_controller.metadata.log_id import log_id_record
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
@@ -380,10 +381,16 @@ class Controller:
         # The records are applied together, because each ``apply`` copies the map of all topics.
         records: list[r.Record] = []
         results = []
+        added = Counter[int]()
         for result, made in current_plan(self.proposed.image, draft, self.draft_topics(request)):
             try:
                 if made:
+                    needed = new_replicas(made)
+                    # Without its internal topics, a full cluster would have no consumer groups.
+                    if result.name not in INTERNAL_TOPICS:
+                        check_room(self.proposed, needed, added)
                     allowance.take(result.num_partitions)
+                    added += needed
             except TopicError as e:
                 results.append(m.CreateTopicResult(result.name, error=e.code, message=e.message))
             else:
@@ -418,10 +425,14 @@ class Controller:
         allowance = self.mutations.allowance(now, self.proposed.image, request.quota_client)
         records: list[r.Record] = []
         results = []
+        added = Counter[int]()
 
         def plan(topic: m.CreatePartitionsTopic) -> list[r.Record]:
             made = plan_growth(self.proposed, topic, room, self._random)
+            needed = new_replicas(made)
+            check_room(self.proposed, needed, added)
             allowance.take(len(made))
+            added.update(needed)
             return made
 
         for topic in request.topics:

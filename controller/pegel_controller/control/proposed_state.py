@@ -17,10 +17,12 @@ from pegel_controller.metadata.image import (
 )
 from pegel_controller.metadata.quorum_recovery import awaits_first_leader
 from pegel_controller.metadata.records import (
+    UNBOUNDED,
     BrokerFencedRecord,
     BrokerRegisteredRecord,
     BrokerUnfencedRecord,
     BrokerUnregisteredRecord,
+    Capacity,
     PartitionChangeRecord,
     PartitionRecord,
     Record,
@@ -50,6 +52,8 @@ class ProposedState:
         self.leaderless: dict[PartitionKey, None] = {}
         # The damaged replicas, by topic name and partition, in each broker's latest heartbeat.
         self.damaged: dict[int, set[tuple[str, int]]] = {}
+        # From heartbeats: a controller of an earlier release leaves this out of registrations.
+        self.reported_capacity: dict[int, Capacity] = {}
         # The brokers that are fenced, and those that are no longer registered but still have
         # replicas.
         self.absent: dict[int, None] = {b: None for b, s in image.brokers.items() if s.fenced}
@@ -104,6 +108,8 @@ class ProposedState:
                 record, BrokerRegisteredRecord | BrokerFencedRecord | BrokerUnregisteredRecord
             ):
                 self.absent[record.node_id] = None
+                if not isinstance(record, BrokerFencedRecord):
+                    self.reported_capacity.pop(record.node_id, None)
             elif isinstance(record, BrokerUnfencedRecord):
                 self.absent.pop(record.node_id, None)
         self._image = image
@@ -149,6 +155,14 @@ class ProposedState:
     def partitions_of(self, broker: int) -> list[PartitionKey]:
         """Partitions with a replica on `broker`, in order of creation."""
         return list(self._partitions_of.get(broker, ()))
+
+    def replica_count(self, broker: int) -> int:
+        """The replicas on `broker`, including those that are moving to it or away from it."""
+        return len(self._partitions_of.get(broker, ()))
+
+    def capacity(self, broker: int) -> Capacity:
+        state = self._image.brokers.get(broker)
+        return self.reported_capacity.get(broker, UNBOUNDED if state is None else state.capacity)
 
     def eligible(self, broker: int) -> bool:
         state = self._image.brokers.get(broker)

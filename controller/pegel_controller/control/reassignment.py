@@ -17,6 +17,7 @@ from dataclasses import replace
 
 from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
+from pegel_controller.control.capacity import check_room
 from pegel_controller.control.handover import Handovers
 from pegel_controller.control.partitions import change_to, last_holders, needed_in_sync
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
@@ -75,6 +76,7 @@ def alter(
         elif target == old.original:
             change = _cancel(proposed, key, old)
         else:
+            check_room(proposed, Counter(r for r in target if r not in old.replicas), Counter())
             change = _start(key, old, target, reason, stand_ins)
     proposed.apply([change])
     return [change, *advance(proposed, handovers, key)]

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 
 from pegel.monitoring.reasons import Reason
 from pegel_controller.control import reassignment
+from pegel_controller.control.capacity import has_room
 from pegel_controller.control.handover import Handovers
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.topics import TopicError
@@ -143,15 +144,16 @@ def start_moves(
     The resulting records are applied to ``proposed``.
     """
     receiving, room = _receiving(proposed), room_for_moves(proposed)
-    brokers = proposed.image.brokers
-    load = {b: len(proposed.partitions_of(b)) for b, state in brokers.items() if state.eligible}
+    load = {b: proposed.replica_count(b) for b in _receivers(proposed)}
+    added = Counter[int]()
     targets: dict[PartitionKey, list[int]] = {}
     for slot, broker in zip(slots, spread(slots, load), strict=True):
         target = targets.setdefault(slot.key, list(slot.target))
         if broker is None or room <= 0 or receiving[broker] >= MOVES_PER_RECEIVER_MAX:
             continue
-        if broker not in target:
+        if broker not in target and has_room(proposed, broker, added[broker] + 1):
             target[slot.place] = broker
+            added[broker] += 1
             receiving[broker] += 1
             room -= 1
     records: list[Record] = []
@@ -170,6 +172,11 @@ def start_moves(
     return records
 
 
+def _receivers(proposed: ProposedState) -> list[int]:
+    """Return the live brokers that have the memory for another replica."""
+    return [b for b in sorted(proposed.brokers) if proposed.eligible(b) and has_room(proposed, b)]
+
+
 def _stand_ins(
     proposed: ProposedState, old: PartitionState, target: Sequence[int]
 ) -> tuple[int, ...]:
@@ -183,7 +190,7 @@ def _stand_ins(
 def _able(proposed: ProposedState, old: PartitionState, lost: set[int]) -> tuple[int, ...]:
     """Return the brokers that could replace a lost replica, preferring racks without a replica."""
     brokers = proposed.image.brokers
-    able = [b for b, s in sorted(brokers.items()) if s.eligible and b not in old.replicas]
+    able = [b for b in _receivers(proposed) if b not in old.replicas]
     racks = {brokers[r].rack for r in old.target if r in brokers and r not in lost}
     apart = [b for b in able if brokers[b].rack is None or brokers[b].rack not in racks]
     return tuple(apart or able)

@@ -8,36 +8,16 @@ from __future__ import annotations
 import argparse
 import math
 import os
-import subprocess
 import sys
 import time
 from contextlib import ExitStack
 
-from dev.campaigns.small_site.host import memory_cap, peak_memory
+from dev.campaigns.small_site.host import MB, capped_cluster, peak_memory
 from dev.support.command import count
-from pegel.testing import LocalCluster
-from pegel.testing.cluster import spawn
 from pegel_bench.soak import report
 from pegel_bench.soak.run import Options, Soak
 
-MB = 1_000_000
 STATUS_EVERY = 30.0
-
-
-def _capped_cluster(caps: ExitStack, size: int) -> type[LocalCluster]:
-    class CappedCluster(LocalCluster):
-        def start(self) -> None:
-            """Restart each node in a cgroup of its own, because it reads its limit at the start."""
-            super().start()
-            for node_id in self.nodes:
-                self.terminate(node_id)
-                self.restart(node_id)
-
-        def _spawn_node(self, node_id: int, arguments: list[str]) -> subprocess.Popen[str]:
-            capped = caps.enter_context(memory_cap(size))
-            return spawn([*capped, sys.executable, "-m", "pegel", *arguments])
-
-    return CappedCluster
 
 
 def main() -> int:
@@ -61,7 +41,7 @@ def main() -> int:
     options = Options(chosen.minutes * 60, restart_every=math.inf, churn=chosen.partitions)
     soak = Soak(options, print, status)
     with ExitStack() as caps:
-        outcome = soak.run(_capped_cluster(caps, chosen.memory * MB))
+        outcome = soak.run(capped_cluster(caps, chosen.memory * MB))
     for row in (report.COLUMNS, *report.rows(outcome)):
         print("".join(f"{cell:16}" for cell in row))
     print(f"MB of memory at most, by node: {peaks}")

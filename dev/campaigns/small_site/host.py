@@ -3,10 +3,16 @@
 from __future__ import annotations
 
 import subprocess
+import sys
 import uuid
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
+
+from pegel.testing import LocalCluster
+from pegel.testing.cluster import spawn
+
+MB = 1_000_000
 
 
 @contextmanager
@@ -50,6 +56,24 @@ def memory_cap(size: int) -> Iterator[list[str]]:
         yield ["sh", "-c", 'echo $$ > "$0" && exec "$@"', str(group / "cgroup.procs")]
     finally:
         group.rmdir()
+
+
+def capped_cluster(caps: ExitStack, size: int) -> type[LocalCluster]:
+    """Return a class of clusters whose nodes have ``size`` bytes each, until ``caps`` ends."""
+
+    class CappedCluster(LocalCluster):
+        def start(self) -> None:
+            """Restart each node in a cgroup of its own, because it reads its limit at the start."""
+            super().start()
+            for node_id in self.nodes:
+                self.terminate(node_id)
+                self.restart(node_id)
+
+        def _spawn_node(self, node_id: int, arguments: list[str]) -> subprocess.Popen[str]:
+            capped = caps.enter_context(memory_cap(size))
+            return spawn([*capped, sys.executable, "-m", "pegel", *arguments])
+
+    return CappedCluster
 
 
 def peak_memory(pid: int) -> int:
