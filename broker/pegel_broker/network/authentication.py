@@ -7,6 +7,7 @@ import logging
 from collections.abc import Sequence
 
 from pegel.runtime import World
+from pegel.runtime.threads import in_thread
 from pegel.security.password_file import UserLine, decode_users, parse_users
 from pegel.security.scram import (
     MIN_ITERATIONS,
@@ -121,9 +122,7 @@ async def _first_credentials(
     for user in users:
         for mechanism in Mechanism:
             salt = world.random.randbytes(SALT_BYTES)
-            salted = await asyncio.to_thread(
-                salt_password, mechanism, user.secret, salt, MIN_ITERATIONS
-            )
+            salted = await in_thread(salt_password, mechanism, user.secret, salt, MIN_ITERATIONS)
             keys = derive_keys(mechanism, salted)
             changes.append(CredentialChange(user.name, mechanism, MIN_ITERATIONS, salt, *keys))
     return tuple(changes)

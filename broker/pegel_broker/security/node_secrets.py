@@ -8,6 +8,7 @@ from collections.abc import Callable
 from functools import partial
 
 from pegel.runtime import World
+from pegel.runtime.threads import in_thread
 from pegel.runtime.untrusted_text import decode_text
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_controller.rpc.proof import NONCE_BYTES, NodeSecrets, parse_secrets
@@ -48,7 +49,7 @@ async def keep_secrets(
     while True:
         await asyncio.sleep(REFRESH_INTERVAL)
         try:
-            known = await asyncio.to_thread(_read, path, world)
+            known = await in_thread(_read, path, world)
             said = ""
         except NodeConfigError as error:  # perhaps only partly written yet
             if said != str(error):

@@ -27,6 +27,7 @@ from pegel.runtime.encryption import NODE_PROTOCOL, EncryptedNetwork
 from pegel.runtime.handshakes import Cause, HandshakeError
 from pegel.runtime.network import Listener
 from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.threads import in_thread
 from pegel.security.keystores import read_store
 from pegel.security.tls import ReloadingValue, connecting_context
 from pegel.security.x509 import Certificate, first_to_expire, read_der
@@ -123,7 +124,7 @@ class ListenerTls:
         if self._kept is None:
             return
         try:
-            if await asyncio.to_thread(self._kept.refresh):
+            if await in_thread(self._kept.refresh):
                 _log.info("encrypting with %s", describe(self.own))
             self._said = ""
         except PemError as error:  # perhaps only partly written yet

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 from collections.abc import Sequence
 
@@ -21,6 +20,7 @@ from pegel.protocol.messages.describe_user_scram_credentials import (
     DescribeUserScramCredentialsResponse,
     UserName,
 )
+from pegel.runtime.threads import in_thread
 from pegel.security.scram import (
     BROKER_USER,
     MIN_ITERATIONS,
@@ -92,7 +92,7 @@ class UserAdmin(AdminBase):
         changes: list[ScramCredentialUpsertion] = []
         for mechanism in [Mechanism.of(name) for name in mechanisms]:
             salt = os.urandom(SALT_BYTES)
-            salted = await asyncio.to_thread(salt_password, mechanism, password, salt, iterations)
+            salted = await in_thread(salt_password, mechanism, password, salt, iterations)
             changes.append(
                 ScramCredentialUpsertion(
                     name=name,

@@ -18,6 +18,7 @@ from typing import Any, Protocol
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
+from pegel.runtime.threads import START_RETRY, try_start
 
 _STOP_TIMEOUT = 2.0
 
@@ -75,7 +76,10 @@ class HeartbeatTasks:
 
 
 class HeartbeatThread:
-    """A ``HeartbeatRunner`` with its own event loop and thread, started on first use."""
+    """A ``HeartbeatRunner`` with its own event loop and thread, started on first use.
+
+    Without a free thread or file descriptor, the work waits until the thread can start.
+    """
 
     def __init__(self, new_cluster: Callable[[random.Random], Cluster], rng: random.Random) -> None:
         self._new_cluster = new_cluster
@@ -85,6 +89,8 @@ class HeartbeatThread:
         self._thread: threading.Thread | None = None
         self._stop: asyncio.Event | None = None
         self._on_end: Callable[[], object] = lambda: None
+        self._waiting: dict[object, Work] = {}  # for the thread
+        self._retry: asyncio.TimerHandle | None = None
 
     def add(self, group: str, sender: HeartbeatSender) -> None:
         self.keep(
@@ -92,18 +98,32 @@ class HeartbeatThread:
         )
 
     def keep(self, what: object, work: Work) -> None:
+        self._waiting[what] = work
+        if self._retry is None:
+            self._pass_on()
+
+    def _pass_on(self) -> None:
+        self._retry = None
         if self._loop is None:
             self._start()
-        assert self._loop is not None
+        if self._loop is None:
+            self._retry = asyncio.get_running_loop().call_later(START_RETRY, self._pass_on)
+            return
         assert self._heartbeats is not None
-        self._loop.call_soon_threadsafe(self._heartbeats.keep, what, work)
+        waiting, self._waiting = self._waiting, {}
+        for what, work in waiting.items():
+            self._loop.call_soon_threadsafe(self._heartbeats.keep, what, work)
 
     def remove(self, sender: object) -> None:
+        self._waiting.pop(sender, None)
         if self._loop is not None and self._heartbeats is not None:
             self._loop.call_soon_threadsafe(self._heartbeats.remove, sender)
 
     async def close(self) -> None:
         """Stop the thread; waits for at most ``_STOP_TIMEOUT`` seconds."""
+        if self._retry is not None:
+            self._retry.cancel()
+        self._retry, self._waiting = None, {}
         loop, thread, stop = self._loop, self._thread, self._stop
         if loop is None or thread is None or stop is None:
             return
@@ -118,7 +138,10 @@ class HeartbeatThread:
                 thread.join()  # returns at once
 
     def _start(self) -> None:
-        self._loop = loop = asyncio.SelectorEventLoop()  # uvloop crashes when the process exits
+        try:
+            loop = asyncio.SelectorEventLoop()  # uvloop crashes when the process exits
+        except OSError:
+            return
         cluster = self._new_cluster(self._random)
         self._heartbeats = tasks = HeartbeatTasks(cluster)
         self._stop = stop = asyncio.Event()
@@ -136,5 +159,8 @@ class HeartbeatThread:
             with suppress(RuntimeError):  # nobody is waiting any more
                 self._on_end()
 
-        self._thread = threading.Thread(target=work, name="pegel-heartbeats", daemon=True)
-        self._thread.start()
+        self._thread = try_start(work, "pegel-heartbeats")
+        if self._thread is None:
+            loop.close()
+        else:
+            self._loop = loop

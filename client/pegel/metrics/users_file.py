@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
 import hmac
 import logging
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from hashlib import sha256
 
+from pegel.runtime.threads import in_thread
 from pegel.security.password_file import decode_users, parse_users
 from pegel.security.tls import ReloadingValue
 
@@ -70,6 +70,6 @@ class ListedUsers:
             return
         self._looked_at = self._now()
         try:
-            await asyncio.to_thread(self._kept.refresh)
+            await in_thread(self._kept.refresh)
         except ValueError as error:  # perhaps only partly written yet
             _log.warning("keeping the previous list of users: %s", error)

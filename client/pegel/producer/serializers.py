@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any, Generic, Literal, TypeVar
 
+from pegel.runtime.threads import in_thread
 from pegel.types import K, V
 
 T = TypeVar("T")
@@ -112,7 +112,7 @@ class Serializers(Generic[K, V]):
         while missing := self._to_find.pop(topic, None):
             try:
                 for each in missing:
-                    await asyncio.to_thread(each.find)
+                    await in_thread(each.find)
             except Exception as error:
                 error.add_note(f"while serializing a record for {topic}")
                 raise

@@ -19,6 +19,7 @@ from pegel.cluster.ending import cause_of, raise_first
 from pegel.cluster.patience import SHORT_WAIT, Cause, Ending
 from pegel.producer.closing import close_sender, flush_all, log_losses, wait_for_records
 from pegel.runtime.plurals import counted
+from pegel.runtime.threads import START_RETRY, try_start
 
 if TYPE_CHECKING:
     from pegel.cluster.cluster import Cluster
@@ -29,6 +30,8 @@ if TYPE_CHECKING:
 EXIT_TIMEOUT = 30.0
 # Finalizers of multiprocessing with a lower priority run later; its own have -100 and more.
 _AFTER_OTHERS = -1000
+# A child tries this often to start the thread that flushes for its other threads.
+_EXIT_THREAD_ATTEMPTS = 100
 
 # Open producers, their event loops, and the process that created them.
 _open: weakref.WeakKeyDictionary[Sender, tuple[asyncio.AbstractEventLoop, int]] = (
@@ -79,9 +82,13 @@ def _at_end_of_child() -> None:
             threads[0].join()
         flush_or_report()
 
-    flush_or_report()
-    if others():
-        threading.Thread(target=after_the_others, name="pegel-exit", daemon=False).start()
+    # This thread cannot simply wait for the others, because some end only after it has.
+    for _ in range(_EXIT_THREAD_ATTEMPTS):
+        threads = others()
+        flush_or_report()
+        if not threads or try_start(after_the_others, "pegel-exit", daemon=False):
+            return
+        threads[0].join(START_RETRY)
 
 
 def forget(sender: Sender) -> None:

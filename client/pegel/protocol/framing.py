@@ -10,6 +10,7 @@ stores).
 from __future__ import annotations
 
 import asyncio
+import logging
 import mmap
 import struct
 import sys
@@ -19,6 +20,8 @@ from typing import cast
 from pegel.protocol.schema import Buffer
 from pegel.runtime.output_buffer import unfilled
 from pegel.runtime.time_slice import TimeSlice, time_slice_of
+
+_log = logging.getLogger("pegel.network")
 
 _SIZE = struct.Struct(">i")
 DEFAULT_MAX_FRAME_BYTES = 100 * 1024 * 1024
@@ -337,7 +340,13 @@ class FrameProtocol(asyncio.BufferedProtocol):
             self._deliver_frames(is_due=is_due)
 
     def _receive_directly(self, size: int) -> None:
-        memory = unfilled(size) if self.may_allocate(size) else _map(size)
+        try:
+            memory = unfilled(size) if self.may_allocate(size) else _map(size)
+        except (OSError, MemoryError):
+            # The error must not reach ``TimeSlice``, where other connections wait for their turn.
+            _log.warning("closing a connection: there is no memory for its frame of %d bytes", size)
+            self.abort()
+            return
         frame = memoryview(memory)
         have = self._end - self._start - 4
         frame[:have] = self._chunk[self._start + 4 : self._end]

@@ -24,6 +24,7 @@ from pegel.runtime.disk_progress import note_progress
 from pegel.runtime.file_identity import file_identity
 from pegel.runtime.output_buffer import unfilled
 from pegel.runtime.sync_threads import SyncThreads
+from pegel.runtime.threads import START_RETRY, try_start
 
 T = TypeVar("T")
 Buffer = bytes | bytearray | memoryview
@@ -586,7 +587,10 @@ _Job = tuple[Callable[[], Any], Callable[["DiskResult[Any]"], None]]
 
 
 class ThreadDiskQueue:
-    """A ``DiskQueue`` with one thread; results of a burst of calls wake the loop only once."""
+    """A ``DiskQueue`` with one thread; results of a burst of calls wake the loop only once.
+
+    If the thread cannot start, calls wait in order until it can.
+    """
 
     def __init__(self, name: str) -> None:
         self._loop = asyncio.get_running_loop()
@@ -596,8 +600,14 @@ class ThreadDiskQueue:
         self._done: deque[tuple[Callable[[DiskResult[Any]], None], DiskResult[Any]]] = deque()
         self._closed = False
         self._scheduled = False
-        self._thread = threading.Thread(target=self._work, name=name, daemon=True)
-        self._thread.start()
+        self._thread: threading.Thread | None = None
+        self._start(name)
+
+    def _start(self, name: str) -> None:
+        if not self._closed:
+            self._thread = try_start(self._work, name)
+            if self._thread is None:
+                self._loop.call_later(START_RETRY, self._start, name)
 
     def submit(self, call: Callable[[], T]) -> asyncio.Future[T]:
         future: asyncio.Future[T] = self._loop.create_future()
@@ -612,7 +622,10 @@ class ThreadDiskQueue:
     def close(self) -> None:
         self._closed = True
         self._jobs.put(None)
-        self._thread.join(timeout=5.0)
+        if self._thread is None:
+            self._work()
+        else:
+            self._thread.join(timeout=5.0)
 
     def _work(self) -> None:
         while (job := self._jobs.get()) is not None:

@@ -7,10 +7,13 @@ takes half a minute. So each runs in a thread that the process does not wait for
 from __future__ import annotations
 
 import asyncio
+import errno
 import os
 import socket
-import threading
 from concurrent.futures import Future
+from functools import partial
+
+from pegel.runtime.threads import try_start
 
 # Family, type, protocol, canonical name, address; see `socket.getaddrinfo`.
 Found = list[tuple[int, int, int, str, tuple[str | int, ...] | tuple[int, bytes]]]
@@ -35,10 +38,9 @@ def _ask(host: str, port: int, flags: int) -> Future[Found]:
     question, new = (host, port, flags), Future[Found]()
     new.set_running_or_notify_cancel()  # so no waiter can cancel it
     answer = _running.setdefault(question, new)
-    if answer is new:
-        threading.Thread(
-            target=_answer, args=(question, answer), name=f"look-up-{host}", daemon=True
-        ).start()
+    if answer is new and not try_start(partial(_answer, question, answer), f"look-up-{host}"):
+        del _running[question]  # Callers retry, as when a name server is down.
+        answer.set_exception(OSError(errno.EAGAIN, f"no thread can be started to look up {host}"))
     return answer
 
 

@@ -6,7 +6,6 @@ import resource
 import threading
 from collections import deque
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from queue import Empty, SimpleQueue
 
 # The most syncs that one caller has in progress. All callers share twice as many threads, so a
@@ -16,6 +15,8 @@ SYNCS_AT_ONCE = 64
 _SHARE_OF_FILES = 1 / 32
 # A thread ends after this many seconds without work.
 IDLE_SECONDS = 30.0
+# After the pool has met the process's limit for threads, it stays small for this many rounds.
+ROUNDS_HELD_BACK = 1000
 
 
 class _Round:
@@ -49,13 +50,18 @@ class SyncThreads:
 
     The standard library's pool does not fit: a process waits for that pool's threads when it
     exits, and a thread may hang in a sync for ever.
+
+    Syncs only take longer with fewer threads, while other work cannot do without its thread. So a
+    pool that meets the process's limit gives half of its threads back.
     """
 
     def __init__(self) -> None:
-        self._rounds: SimpleQueue[_Round] = SimpleQueue()
+        self._rounds: SimpleQueue[_Round | None] = SimpleQueue()  # None ends a thread
         self._lock = threading.Lock()
         self._threads = 0
         self._idle = 0  # the threads for which no round is queued
+        self._threads_max = 0
+        self._rounds_held_back = 0
 
     def run(self, syncs: Sequence[Callable[[], None]]) -> list[Exception | None]:
         """See ``Disk.sync_together``. The caller works too, so it never waits for a free thread."""
@@ -64,11 +70,11 @@ class SyncThreads:
         current, most = _Round(syncs), _syncs_at_once()
         wanted = min(len(syncs), most) - 1
         with self._lock:
-            with suppress(RuntimeError):  # The process may not have more threads.
-                while self._idle < wanted and self._threads < 2 * most:
-                    threading.Thread(target=self._help, name="sync", daemon=True).start()
-                    self._threads += 1
-                    self._idle += 1
+            if self._rounds_held_back:
+                self._rounds_held_back -= 1
+            else:
+                self._threads_max = 2 * most
+            self._grow(wanted)
             for _ in range(min(wanted, self._idle)):
                 self._idle -= 1
                 self._rounds.put(current)
@@ -76,10 +82,28 @@ class SyncThreads:
         current.finished.wait()
         return current.errors
 
+    def _grow(self, wanted: int) -> None:
+        """Start threads until ``wanted`` are idle. The caller holds the lock."""
+        try:
+            while self._idle < wanted and self._threads < self._threads_max:
+                threading.Thread(target=self._help, name="sync", daemon=True).start()
+                self._threads += 1
+                self._idle += 1
+        except RuntimeError:
+            self._threads_max, self._rounds_held_back = self._threads // 2, ROUNDS_HELD_BACK
+            self._shrink()
+
+    def _shrink(self) -> None:
+        """End idle threads beyond the maximum. The caller holds the lock."""
+        while self._idle and self._threads > self._threads_max:
+            self._idle -= 1
+            self._threads -= 1
+            self._rounds.put(None)
+
     def _help(self) -> None:
         while True:
             try:
-                self._rounds.get(timeout=IDLE_SECONDS).work()
+                current = self._rounds.get(timeout=IDLE_SECONDS)
             except Empty:
                 with self._lock:
                     if self._idle:  # Otherwise a round was queued for this thread just now.
@@ -87,8 +111,13 @@ class SyncThreads:
                         self._threads -= 1
                         return
             else:
+                if current is None:
+                    return
+                current.work()
+                del current  # An idle thread must not keep its last round.
                 with self._lock:
                     self._idle += 1
+                    self._shrink()
 
 
 def _syncs_at_once() -> int:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
 import inspect
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import ClassVar
 
 from pegel.errors import AuthenticationError, NoTokenError, PegelError
+from pegel.runtime.threads import in_thread
 
 
 class Credentials:
@@ -117,7 +117,7 @@ class OAuthBearer(Credentials):
             found: object = source
         else:
             try:
-                found = await asyncio.to_thread(source)
+                found = await in_thread(source)
                 if inspect.isawaitable(found):
                     found = await found
             except PegelError:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
+from pegel.runtime.threads import in_thread
 from pegel.runtime.timeouts import shielded
 
 
@@ -28,6 +29,6 @@ class HashingLimiter:
         def done(_: asyncio.Future[bool]) -> None:
             loop.call_later((loop.time() - began) * self._rests, self._places.release)
 
-        running = loop.run_in_executor(None, check)
+        running = in_thread(check)
         running.add_done_callback(done)
         return await shielded(running)

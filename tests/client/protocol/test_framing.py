@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import mmap
 import random
 import socket
@@ -442,3 +443,16 @@ async def test_a_large_frame_uses_memory_only_as_its_bytes_arrive(
     feed(protocol, framed(b"before", body, b"after"), 50_000)
     assert protocol.received == [b"before", body, b"after"]
     assert isinstance(protocol.frames[1].obj, kind)
+
+
+async def test_a_frame_without_memory_closes_only_its_connection(monkeypatch) -> None:
+    def fail(size: int) -> None:
+        raise OSError(errno.ENOMEM, "Cannot allocate memory")
+
+    monkeypatch.setattr("pegel.protocol.framing._map", fail)
+    protocol = Collector()
+    protocol.max_frame_bytes = 50_000_000
+    connected(protocol)
+    feed(protocol, framed(b"small") + (20_000_000).to_bytes(4, "big") + b"start", 100)
+    assert protocol.is_closed
+    assert [bytes(frame) for frame in protocol.frames] == [b"small"]

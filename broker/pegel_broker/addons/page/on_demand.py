@@ -6,12 +6,12 @@ nodes nobody ever opens it.
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 
 from pegel.metrics.access import Access
 from pegel.metrics.http_types import HttpRequest, Page, json_page
 from pegel.metrics.site import SiteRequest, Stream
+from pegel.runtime.threads import in_thread
 from pegel_broker.extension.addon import AddOnSite, SiteContext
 from pegel_broker.monitoring.http.access import access_of
 from pegel_tools.addons.page.paths import BODY_MAX, is_for_page
@@ -34,7 +34,7 @@ class OnDemandPage:
     async def answer(self, asked: SiteRequest) -> Page | Stream:
         if self.loaded is None:
             # On a thread, as the broker has to serve clients and keep its lease meanwhile.
-            new_page = await asyncio.to_thread(_load)
+            new_page = await in_thread(_load)
             if self._closed:
                 return json_page({"error": "this node is stopping"}, 503)
             self.loaded = self.loaded or new_page(self._node)  # another request may have been first

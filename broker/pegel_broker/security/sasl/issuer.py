@@ -9,6 +9,7 @@ from collections.abc import Callable
 from math import inf
 
 from pegel.runtime.clock import Clock
+from pegel.runtime.threads import in_thread
 from pegel.runtime.timeouts import shielded
 from pegel.runtime.web import WebError
 from pegel_broker.security.sasl.tokens import (
@@ -97,7 +98,7 @@ class Issuer:
 
     async def _fetch(self) -> str:
         try:
-            self._keys = read_key_set(await asyncio.to_thread(self._load))
+            self._keys = read_key_set(await in_thread(self._load))
         except OSError as error:
             return error.strerror or str(error)
         except (WebError, KeySetError) as error:

@@ -18,6 +18,7 @@ from pegel.addons.schemas.registry import (
 )
 from pegel.errors import SchemaRegistryError
 from pegel.runtime import Clock
+from pegel.runtime.threads import in_thread
 
 # Seconds for everything decoded in one call: a person is waiting.
 SECONDS_MAX = 4.0
@@ -64,12 +65,12 @@ class Schemas:
         if not wanted:
             return {}
         async with self._turn:
-            return await asyncio.to_thread(self._read_all, wanted, seconds)
+            return await in_thread(self._read_all, wanted, seconds)
 
     async def ask(self, question: Callable[[Registry], T]) -> T:
         """Call the registry from a thread. Raises SchemaRegistryError."""
         async with self._question_turn:
-            return await asyncio.to_thread(question, self._registry)
+            return await in_thread(question, self._registry)
 
     def _read_all(self, wanted: Iterable[Framed], seconds: float) -> Mapping[Framed, Reading]:
         until = self._clock.monotonic() + seconds

@@ -15,6 +15,7 @@ from pegel.protocol.messages.sasl_authenticate import (
 from pegel.protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
 from pegel.protocol.schema import Message
 from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.threads import in_thread
 from pegel.security.credentials import (
     MECHANISMS,
     Credentials,
@@ -83,13 +84,13 @@ async def authenticate(connection: Link, credentials: Credentials) -> None:
 
 async def _prove(connection: Link, credentials: PasswordCredentials, where: str) -> None:
     """SCRAM: two messages each way; the broker's last one proves its identity."""
-    scramp = await asyncio.to_thread(library)  # the first import takes a while
+    scramp = await in_thread(library)  # the first import takes a while
     try:
         client = scramp.ScramClient([credentials.scram], credentials.user, credentials.password)
         first = client.get_client_first().encode()
         client.set_server_first(await _exchange(connection, credentials, where, first))
         # The broker may require thousands of hashes, so compute them off the event loop.
-        final = (await asyncio.to_thread(client.get_client_final)).encode()
+        final = (await in_thread(client.get_client_final)).encode()
         client.set_server_final(await _exchange(connection, credentials, where, final))
     except scramp.ScramException as error:
         raise AuthenticationError(

@@ -15,6 +15,7 @@ from typing import Any, Generic, TypeVar
 from pegel.errors import DeserializationError, PegelError, in_words
 from pegel.protocol.record_batch import RecordColumns
 from pegel.protocol.record_batch.fields import RecordFields
+from pegel.runtime.threads import in_thread
 from pegel.types import ConsumerBatch, ConsumerRecord, Headers, K, V
 
 T = TypeVar("T")
@@ -103,8 +104,7 @@ class Deserializers(Generic[K, V]):
             if function.may_block and (found := function.missing(self.input(columns, field)))
         ]
         if missing and not self._is_fetching:
-            loop = asyncio.get_running_loop()
-            work = [loop.run_in_executor(None, each.fetch, found) for each, found in missing]
+            work = [in_thread(each.fetch, found) for each, found in missing]
             self._is_fetching = True
 
             def on_fetched(_: object) -> None:

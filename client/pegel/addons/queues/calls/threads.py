@@ -7,13 +7,14 @@ replace it nor let the process exit.
 from __future__ import annotations
 
 import asyncio
-import threading
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import copy_context
 from functools import partial
 from queue import SimpleQueue
 from typing import Any, TypeVar, cast
+
+from pegel.runtime.threads import START_RETRY, try_start
 
 T = TypeVar("T")
 # The result of a call, or its error.
@@ -34,10 +35,11 @@ class Threads:
     async def call(self, function: Callable[[], T]) -> T:
         """Return its result, or raise its error. If this is cancelled, the function goes on."""
         ended: asyncio.Future[_Ending] = asyncio.get_running_loop().create_future()
-        if self._busy == self._started:
-            name = f"pegel-work-{self._started + 1}"
-            threading.Thread(target=self._serve, name=name, daemon=True).start()
-            self._started += 1
+        while self._busy == self._started:
+            if try_start(self._serve, f"pegel-work-{self._started + 1}"):
+                self._started += 1
+            else:
+                await asyncio.sleep(START_RETRY)
         self._busy += 1
         self._calls.put(partial(copy_context().run, self._run, function, [ended]))
         result, error = await ended
