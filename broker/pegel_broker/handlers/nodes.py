@@ -47,6 +47,7 @@ async def describe_nodes(request: Request[DescribeNodesRequest]) -> DescribeNode
                 slow=node.slow,
                 overloaded=node.overloaded,
                 disk_full=node.disk_full,
+                replicas_max=node.replicas_max,
                 expiry_held_back_ms=node.precautions.expiry_held_back_ms,
                 correction_count=node.precautions.correction_count,
                 corrections=list(node.precautions.corrections),

@@ -684,6 +684,7 @@ class Admin(
                 tuple(node.corrections),
                 max(asked_ms - node.wall_ms, 0) if node.wall_ms >= 0 else 0,
                 overloaded=node.overloaded,
+                replicas_max=node.replicas_max,
                 ahead_of_client_ms=max(node.wall_ms - self._cluster.clock.wall_ms(), 0),
                 damaged=tuple(
                     DamagedReplica(d.topic, d.partition, d.finding, d.obstacle, d.advice)

@@ -511,6 +511,7 @@ class NodeDescription:
     end; ``corrections`` describes the last five.
 
     ``overloaded`` takes the place of ``slow`` if load explains the delays. No leader moves then.
+    ``replicas_max`` is the most replicas that the broker gets, or -1 if it has no bound.
 
     ``behind_client_ms`` is a lower bound on how far the node's time is behind this client's clock,
     and ``ahead_of_client_ms`` on how far it is ahead. Both are 0 for all nodes but the one that has
@@ -533,6 +534,7 @@ class NodeDescription:
     ahead_of_client_ms: int = 0
     overloaded: str = ""
     damaged: tuple[DamagedReplica, ...] = ()
+    replicas_max: int = -1
 
 
 @dataclass(frozen=True, slots=True, order=True)

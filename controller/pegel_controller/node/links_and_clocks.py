@@ -130,7 +130,11 @@ class NodeLinks:
             return node
         _, said = self._heartbeats[node.node_id]
         return replace(
-            node, set_aside=said.set_aside, disk_full=said.disk_full, precautions=said.precautions
+            node,
+            set_aside=said.set_aside,
+            disk_full=said.disk_full,
+            precautions=said.precautions,
+            replicas_max=said.capacity.replicas_max,
         )
 
     def _live(self) -> set[int]:

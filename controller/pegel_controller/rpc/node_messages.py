@@ -97,6 +97,7 @@ class NodeStatus(Wire):
     `slow`: the evidence that this broker keeps holding up writes; empty if it does not.
     `overloaded`: the same evidence, if the controller puts the hold-ups down to load.
     `disk_full`: this broker refuses clients' records for lack of space.
+    `replicas_max`: the most replicas that this broker gets; -1 if it has no bound.
     """
 
     node_id: int
@@ -109,6 +110,7 @@ class NodeStatus(Wire):
     disk_full: bool = False
     precautions: Precautions = NO_PRECAUTIONS
     overloaded: str = ""
+    replicas_max: int = -1
 
 
 @immutable

@@ -462,6 +462,17 @@ groups:
           description: 'At the limit, the kernel kills or throttles the node. The page cache is not counted.'
           runbook: docs/runbook.md#pegelmemorynearlimit
 
+      - alert: PegelReplicasNearLimit
+        expr: pegel_replica_partitions / pegel_replica_partitions_max > 0.8
+        for: 5m
+        keep_firing_for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value | humanizePercentage }} of the replicas that it has room for'
+          description: 'At the bound, new topics, partitions and moves are refused, and no lost replica is rebuilt on this broker.'
+          runbook: docs/runbook.md#pegelreplicasnearlimit
+
       - alert: PegelDroppedSeries
         expr: pegel_metrics_series_dropped > 0
         for: 5m

@@ -777,6 +777,26 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelMemoryNearLimit",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelReplicasNearLimit
+    interval: 15s
+    input_series:
+      - series: 'pegel_replica_partitions{cluster="c",job="pegel",instance="a"}'
+        values: '800x79 810x119 800x200'
+      - series: 'pegel_replica_partitions_max{cluster="c",job="pegel",instance="a"}'
+        values: '1000x400'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelReplicasNearLimit",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
   - name: PegelDroppedSeries
     interval: 15s
     input_series:

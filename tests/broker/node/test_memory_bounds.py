@@ -15,8 +15,8 @@ from dev.campaigns.small_site import access, refusals
 from dev.support.node import free_port, running_node
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.config.memory_limit import budgets_within, memory_limit
-from pegel_broker.config.node_config import ListenerConfig
+from pegel_broker.config.memory_limit import budgets_within, memory_limit, usable_memory
+from pegel_broker.config.node_config import ListenerConfig, NodeConfig
 from pegel_broker.network.receiving import ReceivingMemory
 
 
@@ -118,3 +118,16 @@ def test_a_crowd_of_incomplete_requests_gets_memory_only_as_its_bytes_arrive() -
         allocated += memory.may_allocate(1_000_000)
         memory.on_received(Mock(), 100)
     assert allocated == 16
+
+
+def test_the_bound_on_replicas_follows_the_memory_unless_it_is_set() -> None:
+    def bound(memory, **settings):
+        controllers = {1: ("127.0.0.1", 9093)}
+        config = NodeConfig(1, "/data", controllers, settings=settings, memory_bytes=memory)
+        return config.capacity.replicas_max
+
+    assert 0 < bound(64_000_000) < 9_000 < bound(256_000_000) < 18_000 < bound(512_000_000)
+    assert bound(None) == bound(256_000_000, **{"broker.replicas.max": "-1"}) == -1
+    assert bound(256_000_000, **{"broker.replicas.max": "50000"}) == 50_000
+    assert usable_memory(256_000_000) == 256_000_000
+    assert usable_memory(2**63 - 4096) == usable_memory(None) < 2**60  # no limit, in cgroups v1

@@ -17,7 +17,13 @@ from pegel_controller.metadata.image import (
     MetadataImage,
     PartitionState,
 )
-from pegel_controller.metadata.records import Record, decode_records, encode_records
+from pegel_controller.metadata.records import (
+    UNBOUNDED,
+    Capacity,
+    Record,
+    decode_records,
+    encode_records,
+)
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
 from pegel_controller.node.extension import ControllerExtension
 from pegel_controller.rpc import messages as m
@@ -47,6 +53,7 @@ class Harness:
         self.epochs: dict[int, int] = {}
         # The features that each broker supports; releases without features report none.
         self.features: dict[int, tuple[tuple[str, int], ...]] = {}
+        self.capacities: dict[int, Capacity] = {}
         self.incarnation = 0
         self.message = ""
         self._lost = False
@@ -84,7 +91,9 @@ class Harness:
         disk: int = 1,
         features: tuple[tuple[str, int], ...] = (),
         known: tuple[int, ...] = (),
+        capacity: Capacity = UNBOUNDED,
     ) -> m.RegisterBrokerResponse:
+        self.capacities[broker] = capacity
         self.incarnation += 1
         self.features[broker] = features
         request = m.RegisterBrokerRequest(
@@ -98,6 +107,7 @@ class Harness:
             log_dirs=(UUID(int=disk),),
             features=features,
             known_incarnations=tuple(UUID(int=i) for i in known),
+            capacity=capacity,
         )
         response = self.commit(self.controller.register_broker(self.now, request)).response
         assert isinstance(response, m.RegisterBrokerResponse)
@@ -107,6 +117,7 @@ class Harness:
 
     def heartbeat(self, broker: int, **more: Any) -> m.HeartbeatResponse:
         self.features[broker] = more.pop("features", self.features[broker])
+        more.setdefault("capacity", self.capacities.get(broker, UNBOUNDED))
         request = m.HeartbeatRequest(
             broker, self.epochs[broker], self.index, features=self.features[broker], **more
         )

@@ -68,3 +68,25 @@ def test_the_process_nears_its_limit_but_not_through_the_page_cache(
         trial.look()
         set_limit(256e6)
         trial.clears()
+
+
+@tries(
+    "PegelReplicasNearLimit",
+    look={
+        "pegel_replica_partitions": "} 9$",
+        "pegel_replica_partitions_max": "} 10$",
+        "pegel topics list": "unused",
+    },
+    do={"pegel topics delete TOPIC": "^deleted topic unused"},
+)
+def test_a_broker_nears_its_bound_on_replicas(trial: Trial, tmp_path: Path) -> None:
+    settings = {"broker.replicas.max": "10"}
+    with LocalCluster(brokers=1, settings=settings) as cluster, watched(tmp_path, cluster) as stack:
+        trial.on(Scene(cluster, stack))
+        with pegel.Client(cluster.bootstrap) as client:
+            client.create_topic("unused", partitions=9)
+        trial.fires()
+        trial.names(1, TOPIC="unused")
+        trial.look()
+        trial.do("pegel topics delete")
+        trial.clears()

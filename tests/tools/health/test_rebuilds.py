@@ -12,6 +12,7 @@ from pegel.admin.types import (
     ClusterDescription,
     LogDir,
     LogDirReplica,
+    NodeDescription,
     PartitionDescription,
     Reassignment,
     TopicDescription,
@@ -138,3 +139,23 @@ def test_the_words_of_problems_do_not_decide_how_they_are_grouped():
     (incident,) = find_incidents(reworded, verdict.rebuilds)
     assert [effect.text for effect in incident.effects] == ["a (b)"] * 2
     assert incident.outlook_of(incident.causes[0])
+
+
+@pytest.mark.parametrize(
+    ("most", "told"),
+    [(-1, ""), (25, ""), (24, "new ones are refused"), (20, "gets no more"), (5, "gets no more")],
+)
+def test_a_note_comes_before_the_bound_on_replicas(most, told):
+    nodes = [NodeDescription(1, replicas_max=most), NodeDescription(2), NodeDescription(3)]
+    verdict = judge(facts(*[(1, 2, 3)] * 20, brokers=3, dead=(), nodes=nodes))
+    notes = [problem for problem in verdict.problems if problem.kind == "many replicas"]
+    assert [note.health for note in notes] == [Health.HEALTHY] * bool(told)
+    assert all(note.text.startswith("broker 1 has 20 replicas") for note in notes)
+    assert all(note.text.endswith(told) for note in notes)
+
+
+@pytest.mark.parametrize(("most", "told"), [(1, "no spare broker"), (2, "are being rebuilt")])
+def test_no_rebuild_is_promised_on_a_full_broker(most, told):
+    nodes = [NodeDescription(2, replicas_max=most)]
+    ((text, _),) = steps(facts((1, 3), (1, 2), brokers=3, countdowns={3: 0.0}, nodes=nodes))
+    assert told in text

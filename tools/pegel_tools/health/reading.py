@@ -32,6 +32,7 @@ from pegel.errors import (
 from pegel.protocol.errors import ErrorCode
 from pegel.types import TopicPartition
 from pegel_tools.health.addon_checks import TOPIC_CHECKS
+from pegel_tools.health.capacity import full_brokers
 from pegel_tools.health.config_mismatch import Settings
 from pegel_tools.health.explain import (
     failed_replicas,
@@ -214,7 +215,8 @@ async def read_rebuilds(
         asking = if_supported(admin.describe_log_dirs(timeout=timeout), [])
         log_dirs = await gaps.read("disks", asking, [])
         countdowns = await read_countdowns(client, cluster, timeout, gaps)
-        return find_rebuilds(cluster, topics, moves, log_dirs, countdowns)
+        full = full_brokers(await read_nodes(client, timeout, gaps), topics)
+        return find_rebuilds(cluster, topics, moves, log_dirs, countdowns, full)
 
     return await gaps.read("reassignments", read(), {})
 

@@ -6,7 +6,7 @@ Pure. Health, ``explain``, ``balance`` and the live page all use these words.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import asdict, dataclass
 
 from pegel.admin.types import ClusterDescription, LogDir, Reassignment, TopicDescription
@@ -24,7 +24,7 @@ class Rebuild:
             cluster does not say.
         moving: replicas whose replacements are being copied.
         waiting: replicas that a live broker could take.
-        without_spare: replicas of partitions that every live broker has already.
+        without_spare: replicas of partitions that every live broker with room has already.
         without_leader: replicas of partitions that have no leader to copy from.
         bytes_left: what remains to be copied for ``moving`` and ``waiting``.
     """
@@ -120,8 +120,12 @@ def find_rebuilds(
     moves: Sequence[Reassignment],
     log_dirs: Sequence[LogDir],
     countdowns: Mapping[int, float],
+    full: Set[int] = frozenset(),
 ) -> dict[int, Rebuild]:
-    """By fenced broker. ``topics`` include the replicas that ``moves`` are adding."""
+    """By fenced broker. ``topics`` include the replicas that ``moves`` are adding.
+
+    The brokers in ``full`` have no memory for more replicas.
+    """
     found = {
         b.node_id: Rebuild(b.node_id, countdowns.get(b.node_id))
         for b in cluster.brokers
@@ -136,7 +140,7 @@ def find_rebuilds(
         for p in topic.partitions:
             key = topic.name, p.partition
             move, size = moving.get(key), sizes.get((*key, p.leader), 0)
-            spares = len(live.difference(p.replicas))
+            spares = len(live.difference(p.replicas, full))
             receivers = [b for b in move.adding if b in live] if move else []
             for broker in filter(found.__contains__, p.replicas):
                 rebuild = found[broker]

@@ -20,6 +20,7 @@ from pegel.admin.types import (
 )
 from pegel.runtime.plurals import counted
 from pegel.runtime.steps import Steps, at_once
+from pegel_tools.health.capacity import capacity_problems, full_brokers
 from pegel_tools.health.causes import find_incidents
 from pegel_tools.health.config_mismatch import Settings, settings_problems
 from pegel_tools.health.faults import Condition, name_brokers
@@ -216,7 +217,7 @@ def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
         ]
         found += [*second_process_problems(facts.nodes), *set_aside_problems(facts.nodes)]
         found += [*held_expiry_problems(facts.nodes), *correction_problems(facts.nodes)]
-        found += overload_problems(facts.nodes)
+        found += [*overload_problems(facts.nodes), *capacity_problems(facts.nodes, facts.topics)]
         found += link_problems(facts.live_nodes, suspected)
         found += clock_problems([node for node in facts.nodes if node.node_id in known])
         found += late_clock_problems(facts.nodes)
@@ -234,8 +235,9 @@ def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
     # Nothing is rebuilt without a controller, and a hidden topic may have more replicas.
     is_known = not any(one.what in {"topics", "reassignments"} for one in facts.unchecked)
     if undecided is None and is_known:
+        full = full_brokers(facts.nodes, facts.topics)
         rebuilds = find_rebuilds(
-            cluster, facts.topics, facts.moves, facts.log_dirs, facts.countdowns
+            cluster, facts.topics, facts.moves, facts.log_dirs, facts.countdowns, full
         )
     return HealthVerdict(headline, writes, tuple(worst_first(found)), rebuilds)
 

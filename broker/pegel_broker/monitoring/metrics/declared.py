@@ -197,6 +197,10 @@ topic_produce_requests = BROKER.counter(
 BROKER.begin("replication")
 leader_partitions = BROKER.gauge("leader_partitions", "Partitions led by this broker.")
 replica_partitions = BROKER.gauge("replica_partitions", "Replicas on this broker.")
+replica_partitions_max = BROKER.gauge(
+    "replica_partitions_max",
+    "The most replicas that the controller gives this broker; absent if there is no bound.",
+)
 under_replicated = BROKER.gauge(
     "under_replicated_partitions", "Partitions led here whose ISR lacks some of their replicas."
 )

@@ -50,6 +50,8 @@ class DescribedNode(Struct):
     overloaded: str = string("0+", tag=10)
     # Some of its replicas that are damaged, or are being copied again.
     damaged: list[DescribedDamage] = array(DescribedDamage, "0+", tag=11)
+    # The most replicas that the controller gives it; -1 if it has no bound.
+    replicas_max: int = int64("0+", -1, tag=12)
 
 
 class DescribedCountdown(Struct):
