@@ -37,6 +37,8 @@ _TCP_OPTIONS = {
 # This many retransmissions in a row take 1.4 s on a fast network. The pause doubles after each.
 _RETRANSMISSIONS = 3
 _RETRANSMITS_AT = 2  # the byte of ``tcpi_retransmits`` in Linux's ``struct tcp_info``
+# If asked for less than an int, QEMU's user mode fills one byte and leaves the others undefined.
+_INFO_BYTES = 4
 
 
 def can_tell_losses(transport: asyncio.BaseTransport) -> bool:
@@ -51,7 +53,7 @@ def is_unheard(transport: asyncio.BaseTransport) -> bool:
     """
     connected = transport.get_extra_info("socket")
     try:
-        info: bytes = connected.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _RETRANSMITS_AT + 1)
+        info: bytes = connected.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _INFO_BYTES)
     except OSError:  # sandboxes may not provide it
         return False
     return info[_RETRANSMITS_AT] >= _RETRANSMISSIONS

@@ -9,11 +9,12 @@ from collections import Counter
 from collections.abc import Callable
 from contextlib import ExitStack, closing
 from typing import Any, cast
+from unittest.mock import Mock
 
 import pytest
 import uvloop
 
-from pegel.runtime.network import ACCEPTED_PER_TURN, KEEPALIVE_IDLE, RealNetwork
+from pegel.runtime.network import ACCEPTED_PER_TURN, KEEPALIVE_IDLE, RealNetwork, is_unheard
 
 
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
@@ -185,3 +186,13 @@ async def test_a_client_behind_a_crowd_is_accepted_within_a_few_turns() -> None:
             await asyncio.sleep(0)
     assert len(accepted) <= 10
     assert max(accepted.values()) <= ACCEPTED_PER_TURN
+
+
+@pytest.mark.linux("reads TCP_INFO")
+@pytest.mark.parametrize(("retransmits", "expected"), [(0, False), (3, True)])
+def test_retransmissions_are_read_correctly_under_qemu(retransmits, expected) -> None:
+    def getsockopt(level, option, size):
+        return bytes([1, 0, retransmits, 0]) if size >= 4 else b"\x01".ljust(size, b"\xff")
+
+    transport = Mock(get_extra_info=lambda name: Mock(getsockopt=getsockopt))
+    assert is_unheard(transport) is expected
