@@ -140,12 +140,13 @@ test-ci: $(STAMP) $(VENV)/.compiled ## run the second tier: more cases, the comp
 	$(call WITHOUT_PROGRAMS,ci and not nightly)
 	$(call WITH_PROGRAMS,ci and not nightly)
 
-test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, new seeds and campaigns (also needs Go, npm, PostgreSQL, Patroni, systemd-nspawn, etcd and root)
+test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, new seeds and campaigns (also needs Go, npm, PostgreSQL, Patroni, systemd-nspawn, etcd and root; and Debian with a cross-compiler for arm64, or WITHOUT_ARM=1)
 	$(call WITHOUT_PROGRAMS,nightly)
 	$(call WITH_PROGRAMS,nightly)
 	$(TOOL) test-released
 	$(TOOL) test-new-seeds
 	$(TOOL) test-campaigns
+	$(if $(WITHOUT_ARM),,$(TOOL) arm)
 
 release-gate: $(STAMP) ## build the last commit's wheel, and test it outside the checkout (needs Linux; ARGS='--wheel FILE', ARGS=--help)
 	@exec $(BIN)/python -m dev.release_gate $(ARGS)

@@ -18,4 +18,14 @@ jobs:
         with: {python-version: "3.11"}
       - run: bash .ci/as-root bash .ci/install
       - run: bash .ci/as-root apt-get install -y -qq postgresql etcd-server patroni python3-etcd debootstrap systemd-container
-      - run: bash .ci/as-root env PEGEL_TEST_NO_SKIPS=1 make test-nightly
+      - run: bash .ci/as-root env PEGEL_TEST_NO_SKIPS=1 make test-nightly WITHOUT_ARM=1
+
+  # Ubuntu's usual sources have no packages for arm64, so the emulated board runs on Debian.
+  arm:
+    runs-on: ubuntu-latest
+    container: debian:12
+    timeout-minutes: 60
+    steps:
+      - run: apt-get update -qq && apt-get install -y -qq git make gcc python3-dev python3-venv gcc-aarch64-linux-gnu libc6-dev-arm64-cross
+      - uses: actions/checkout@v6
+      - run: make tool NAME=arm

@@ -93,9 +93,15 @@ jobs:
         with: {path: dist, merge-multiple: true}
       - uses: pypa/gh-action-pypi-publish@release/v1
 
-  image:
+  # Each architecture is built and started on a machine of its own kind.
+  image-parts:
     needs: gate
-    runs-on: ubuntu-latest
+    strategy:
+      matrix:
+        include:
+          - {architecture: amd64, system: ubuntu-latest}
+          - {architecture: arm64, system: ubuntu-24.04-arm}
+    runs-on: ${{ matrix.system }}
     permissions:
       contents: read
       packages: write
@@ -103,7 +109,7 @@ jobs:
       - uses: actions/checkout@v6
       - name: Build the image, and start it
         run: |
-          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}-${{ matrix.architecture }}"
           docker build --tag "$image" --file deploy/Containerfile .
           docker run --rm "$image" pegel --version | grep -F "${GITHUB_REF_NAME#v}"
           echo "IMAGE=$image" >> "$GITHUB_ENV"
@@ -113,3 +119,17 @@ jobs:
         run: |
           echo "$TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
           docker push "$IMAGE"
+
+  image:
+    needs: image-parts
+    runs-on: ubuntu-latest
+    permissions:
+      packages: write
+    steps:
+      - name: Publish both architectures under the release's tag
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          echo "$TOKEN" | docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
+          docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
