@@ -97,6 +97,7 @@ _TESTS = {
         "dev.campaigns.mirror.move --seconds 10",
         "dev.campaigns.small_site --times 2",
         "dev.campaigns.small_site.churn --minutes 1 --partitions 1000",
+        "dev.campaigns.small_site.full",
         "dev.campaigns.ordinary_life --minutes 3",
         "dev.campaigns.kubernetes.rolling_update",
         "dev.campaigns.corrected --times 1 --workers 0 -k test_each_order_once",
@@ -111,6 +112,7 @@ _TESTS = {
         "dev.install_programs prometheus browser",
         "pytest -q -m 'prometheus or monitoring' tests/grafana",
     ),
+    "arm": Tool("run on an emulated Raspberry Pi (Debian, a cross-compiler)", "dev.arm"),
     "sensitivity": Tool(
         "remove each safeguard, and see what notices", "dev.safeguards.sensitivity"
     ),
@@ -178,6 +180,10 @@ _CAMPAIGNS = {
         "delete 100,000 partitions on nodes with 256 MB each (root)",
         "dev.campaigns.small_site.churn",
     ),
+    "full-site": Tool(
+        "fill nodes with 256 MB each with topics, and kill them (root)",
+        "dev.campaigns.small_site.full",
+    ),
     "ordinary-life": Tool(
         "restart nodes and consumers for 30 minutes; no alert may fire",
         "dev.campaigns.ordinary_life",
@@ -230,6 +236,9 @@ _MEASUREMENTS = {
         "measure the controller with 1,000 brokers and 100,000 partitions", "dev.simulation.scale"
     ),
     "check-cost": Tool("measure what the background check of logs costs", "dev.measure.check_cost"),
+    "disk-writes": Tool(
+        "measure what a quiet node writes to its device (root)", "dev.measure.disk_writes"
+    ),
     "turns": Tool("measure how long each request holds the event loop", "dev.measure.turns"),
 }
 

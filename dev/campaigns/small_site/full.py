@@ -53,9 +53,9 @@ def read(client: pegel.Client, partitions: list[Partition]) -> dict[Partition, l
     found = defaultdict(list)
     with client.consumer(partitions=partitions, offset_reset="earliest") as consumer:
         ends = consumer.end_offsets()
-        while not consumer.reached(ends):
-            for record in consumer.next_batch(timeout=0.1) or ():
-                found[record.topic, record.partition].append(record.value)
+        for _ in range(sum(ends.values())):
+            record = next(consumer)
+            found[record.topic, record.partition].append(record.value)
     return found
 
 
