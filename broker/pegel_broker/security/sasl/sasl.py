@@ -228,7 +228,7 @@ class ScramConversation:
         )
         self._server = library().ScramMechanism(self._mechanism.sasl_name).make_server(self._find)
         self._who = ""
-        self._began = False
+        self._client_nonce = ""  # known after the first message
         self.proved = b""  # for brokers: the stored key of the secret
         self.user: str | None = None
 
@@ -248,10 +248,11 @@ class ScramConversation:
         """Raises AuthenticationFailedError."""
         try:
             text = token.decode()
-            if not self._began:
-                self._began = True
+            if not self._client_nonce:
                 self._server.set_client_first(text)
+                self._client_nonce = text.split(",")[3].removeprefix("r=")
                 return str(self._server.get_server_first()).encode()
+            self._allow_repeated_nonce(text)
             self._server.set_client_final(text)
             answer = str(self._server.get_server_final()).encode()
         except (library().ScramException, ValueError) as error:
@@ -263,6 +264,16 @@ class ScramConversation:
             ) from None
         self.user = self._who
         return answer
+
+    def _allow_repeated_nonce(self, client_final: str) -> None:
+        """librdkafka before 2.6.1 puts its own nonce in front of the whole nonce once more.
+
+        The library is told to expect that form, so the proof still covers the message as it was
+        sent. The form includes this conversation's server nonce, so it cannot be replayed either.
+        """
+        repeated = f"{self._client_nonce}{self._server.nonce}"
+        if client_final.split(",")[1:2] == [f"r={repeated}"]:
+            self._server.nonce = library().core.Nonce(repeated)
 
 
 Conversation = PlainConversation | ScramConversation
