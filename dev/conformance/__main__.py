@@ -3,7 +3,8 @@
 Apache Kafka is either a running cluster (``KAFKA_BOOTSTRAP=host:port``; an empty one, because
 topics and settings are changed) or started from its jars: those in ``PEGEL_KAFKA_CLASSPATH``, or
 downloaded with Maven. ``--kept`` needs neither and uses the recorded responses in
-``dev/conformance/answers``.
+``dev/conformance/answers``. The conversations in old versions need Apache Kafka 3.9, which is
+downloaded and started for them.
 
 Exits with 1 if there is a difference without a reason in ``dev/conformance/differences.yaml``.
 """
@@ -22,7 +23,7 @@ from dev.conformance import kept, page
 from dev.conformance.compare import Difference, differences, explained, idle, reasons
 from dev.conformance.hold import Answers, hold
 from dev.conformance.report import Told
-from dev.conformance.script import Conversation, conversations
+from dev.conformance.script import OLD_KAFKA, Conversation, conversations
 from dev.conformance.sequences import command
 from dev.conformance.servers import RIGHTS, connected, kafka, pegel
 from dev.support.command import INTERRUPTED
@@ -62,18 +63,20 @@ async def _ask_pegel(wanted: Sequence[Conversation], brokers: int, *, authorizer
 
 
 def _ask_kafka(wanted: Sequence[Conversation], bootstrap: str) -> tuple[Answers, str]:
-    """The responses of Apache Kafka, and its release."""
+    """The responses of Apache Kafka, and its release for all but the old versions."""
     answers: Answers = {}
-    release = ""
-    for (brokers, authorizer), lot in _by_cluster(wanted).items():
+    release = kept.kafka_version()
+    for (brokers, authorizer, old), lot in _by_cluster(wanted).items():
         more = RIGHTS if authorizer else None
-        with kafka(bootstrap, brokers, more=more) as (address, nodes):
+        with kafka(bootstrap, brokers, more=more, old=old) as (address, nodes):
             able = [c for c in lot if nodes is not None or not c.kills]
             if deadly := len(lot) - len(able):
                 text = f"{deadly} conversations kill a broker: only one that is started here"
                 print(text, file=sys.stderr)
-            more, release = asyncio.run(_hold_with_kafka(able, address, brokers, nodes))
-        answers |= more
+            found, by = asyncio.run(_hold_with_kafka(able, address, brokers, nodes))
+        answers |= found
+        if found and not old:
+            release = by
     return answers, release
 
 
@@ -81,24 +84,26 @@ async def _hold_with_kafka(
     wanted: Sequence[Conversation], bootstrap: str, brokers: int, nodes: KafkaCluster | None
 ) -> tuple[Answers, str]:
     cluster = await connected("Apache Kafka", bootstrap, prompt=False, nodes=nodes)
-    there = len(cluster.brokers)
+    there, release = len(cluster.brokers), await cluster.release()
     if there != brokers:
         text = f"{len(wanted)} conversations need {brokers} brokers, this Apache Kafka has {there}"
         print(text, file=sys.stderr)
-        return {}, await cluster.release()
+        return {}, release
+    if any(c.is_old != OLD_KAFKA.startswith(release) for c in wanted):
+        print(f"{len(wanted)} conversations are not for Apache Kafka {release}", file=sys.stderr)
+        return {}, release
     try:
-        answers = await hold(wanted, cluster, Progress("Apache Kafka", wanted))
-        return answers, await cluster.release()
+        return await hold(wanted, cluster, Progress("Apache Kafka", wanted)), release
     finally:
         await cluster.tidy()
 
 
-def _by_cluster(wanted: Sequence[Conversation]) -> dict[tuple[int, bool], list[Conversation]]:
-    """The conversations that can run with one cluster: by its number of brokers, and whether it
-    has an authorizer."""
-    lots: dict[tuple[int, bool], list[Conversation]] = {}
+def _by_cluster(wanted: Sequence[Conversation]) -> dict[tuple[int, bool, bool], list[Conversation]]:
+    """The conversations that can run with one cluster: by its number of brokers, whether it has
+    an authorizer, and whether it is the old release."""
+    lots: dict[tuple[int, bool, bool], list[Conversation]] = {}
     for conversation in wanted:
-        kind = conversation.brokers, conversation.has_authorizer
+        kind = conversation.brokers, conversation.has_authorizer, conversation.is_old
         lots.setdefault(kind, []).append(conversation)
     return lots
 
@@ -183,7 +188,7 @@ def main() -> int:
     answered = {name for name, _ in theirs}
     held = [c for c in wanted if c.name in answered]
     ours: Answers = {}
-    for (brokers, authorizer), lot in _by_cluster(held).items():
+    for (brokers, authorizer, _), lot in _by_cluster(held).items():
         ours |= asyncio.run(_ask_pegel(lot, brokers, authorizer=authorizer))
     whole = options.only == "*" and not options.new and len(held) == len(wanted)
     return _report(held, theirs, ours, version, all_of_them=options.reasons, whole=whole)
@@ -228,8 +233,9 @@ def _report(
         print(f"{len(missing)} answers are not kept, first {missing[0]}: make conformance RECORD=1")
     for pattern in idle(every, known) if whole and not missing else ():
         print(f"a reason for nothing, in dev/conformance/differences.yaml: {pattern}")
+    releases = " and ".join(sorted({OLD_KAFKA if c.is_old else version for c in held}))
     print(
-        f"{len(held)} conversations with Apache Kafka {version}: {same} the same, "
+        f"{len(held)} conversations with Apache Kafka {releases}: {same} the same, "
         f"{with_reason_only} different with a reason, {without_reason} different without"
     )
     return 1 if without_reason or missing else 0

@@ -162,12 +162,32 @@ Replication of acks=1 and acks=0 is batched:
     after 0.1 s.
   where: {}
 
-A follower without a rack keeps no waiting consumers:
+A former leader without a rack keeps no waiting consumers:
   group: otherwise
   text: >-
     It serves the committed records that it has, and answers a fetch that would wait for more with
-    NOT_LEADER_OR_FOLLOWER, so that the consumer moves to the leader.
+    NOT_LEADER_OR_FOLLOWER, so that a consumer that has missed the leader change moves to the new leader.
   where: {}
+
+The request versions of Kafka 3.9 and of Kafka 4:
+  group: otherwise
+  text: >-
+    Brokers serve [both](clients.md), except for Produce before version 3 and Fetch before version 4. Kafka 4 has
+    removed many old versions, and rejects the SCRAM login of librdkafka before 2.6.1.
+  where:
+    "cluster/*": ["*api_keys.*.min_version"]
+    "old_versions/Versions/*": ["*.max_version", "*(only here)", "*.FETCH.min_version"]
+
+Old versions with another meaning:
+  group: otherwise
+  text: >-
+    For a timestamp, version 0 of ListOffsets returns the first offset at or after that time, and its list has at most one
+    more offset: the log's start. Kafka 3.9 lists the starts of the segments that were last written before that time.
+    Version 0 of DescribeConfigs marks defaults, which Kafka 3.9 never does. The timestamp in version 1 of OffsetCommit is
+    ignored, so it cannot make an offset expire early.
+  where:
+    "old_versions/ListOffsets/by time": ["*.old_style_offsets"]
+    "old_versions/DescribeConfigs/*": ["*.is_default"]
 
 Limits where Kafka has none:
   group: otherwise

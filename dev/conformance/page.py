@@ -6,7 +6,7 @@ import textwrap
 
 from dev.conformance import kept
 from dev.conformance.compare import Reason, reasons
-from dev.conformance.script import FOLDER, conversations
+from dev.conformance.script import FOLDER, OLD_KAFKA, conversations
 
 PATH = FOLDER.parents[1] / "docs/reference/differences.md"
 GROUPS = ("missing", "otherwise", "rare")
@@ -17,6 +17,7 @@ def text() -> str:
     page = (FOLDER / "page.md").read_text()
     page = page.replace("<count>", str(len(conversations())))
     page = page.replace("<version>", kept.kafka_version())
+    page = page.replace("<old>", OLD_KAFKA)
     for group in GROUPS:
         entries = [_entry(reason) for reason in reasons() if reason.group == group]
         page = page.replace(f"<{group}>", "\n".join(entries))

@@ -3,7 +3,10 @@
 A file is an area. Its sections are named after an API or a subject. Conversations about an API run
 in its oldest version, its newest one, and those in which its meaning changed (``versions.yaml``),
 with everything else in the newest version; the others run once with everything in the oldest and
-once with everything in the newest version.
+once with everything in the newest version. "Oldest" is the oldest version that Kafka 4 has.
+
+The areas ``old_*`` are about the versions that only Kafka 3.9 still has. Their conversations run in
+each of those, with everything else in the oldest version.
 """
 
 from __future__ import annotations
@@ -23,7 +26,9 @@ FOLDER = Path(__file__).parent
 # Actions on a connection, and on its broker; ``crash`` kills and restarts all brokers; after a
 # ``failover`` other brokers lead, if there are any; ``wait`` takes milliseconds.
 DEEDS = {"close", "kill", "restart", "crash", "failover", "wait"}
-_WITH_AUTHORIZER = {"rights", "sequences"}
+_WITH_AUTHORIZER = {"rights", "old_rights", "sequences"}
+_OLD = "old_"
+OLD_KAFKA = "3.9.1"
 OLDEST, NEWEST = "oldest", "newest"
 API_KEYS: Mapping[str, ApiKey] = {
     info.name: info.key for info in APIS.values() if info.key < FIRST_OWN_KEY
@@ -84,6 +89,11 @@ class Conversation:
         return self.area in _WITH_AUTHORIZER
 
     @property
+    def is_old(self) -> bool:
+        """Whether Pegel is compared with the release ``OLD_KAFKA``."""
+        return self.area.startswith(_OLD)
+
+    @property
     def kills(self) -> bool:
         """Whether it kills a broker."""
         return any(step.api in {"kill", "crash"} for step in self.steps)
@@ -95,8 +105,8 @@ class Conversation:
     def version_of(self, api: str, version: int | str) -> int:
         """The version of a request that names none, in a conversation that runs in ``version``."""
         info = APIS[API_KEYS[api]]
-        if version == OLDEST:
-            return info.min_version
+        if version == OLDEST or (self.is_old and api != self.section):
+            return info.current_from
         return int(version) if api == self.section and version != NEWEST else info.max_version
 
 
@@ -113,7 +123,7 @@ def conversations(only: str = "*") -> list[Conversation]:
         for conversation in _of_area(path.stem, load(path), changes, phrases)
     ]
     silent = {"nothing in it": [{"<api>": "nothing"}]}
-    known = {conversation.section for conversation in found}
+    known = {conversation.section for conversation in found if not conversation.is_old}
     for api in API_KEYS:
         if api not in known:
             section = {api: _filled(silent, {"api": api})}
@@ -135,11 +145,13 @@ def _of_area(
 ) -> Iterator[Conversation]:
     for section, contents in sections.items():
         versions: tuple[int | str, ...] = (OLDEST, NEWEST)
-        if section in API_KEYS:
-            info = APIS[API_KEYS[section]]
+        info = APIS[API_KEYS[section]] if section in API_KEYS else None
+        if area.startswith(_OLD):
+            versions = tuple(range(info.min_version, info.current_from)) if info else (OLDEST,)
+        elif info is not None:
             between = changes.get(section, {})
-            assert all(info.min_version <= v <= info.max_version for v in between), section
-            versions = tuple(sorted({info.min_version, *between, info.max_version}))
+            assert all(info.current_from <= v <= info.max_version for v in between), section
+            versions = tuple(sorted({info.current_from, *between, info.max_version}))
         for title, said in _each_told(contents):
             more = said if isinstance(said, Mapping) else {"steps": said}
             options = {key: value for key, value in more.items() if key != "steps"}

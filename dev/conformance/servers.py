@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 
 from dev.conformance.connection import Connections
+from dev.conformance.script import OLD_KAFKA
 from dev.support import kafka_jars
 from dev.support.node import running_node
 from dev.support.processes import PATIENT
@@ -43,7 +44,8 @@ _TOPIC, _BROKER = 2, 4
 _OF_A_BROKER, _OF_ALL_BROKERS = 2, 3  # where a setting comes from
 _GROUP, _TRANSACTION = 0, 1
 _NOT_YET = ErrorCode.COORDINATOR_NOT_AVAILABLE
-RELEASES = {25: "4.0", 27: "4.1", 29: "4.2", 30: "4.3", 33: "4.4"}  # by metadata.version
+# By metadata.version.
+RELEASES = {21: "3.9", 25: "4.0", 27: "4.1", 29: "4.2", 30: "4.3", 33: "4.4"}
 # What both are started with. Who names a running Apache Kafka gives it these.
 SETTINGS = {
     "group.initial.rebalance.delay.ms": "0",
@@ -250,16 +252,24 @@ class Cluster:
 
 @contextmanager
 def kafka(
-    bootstrap: str, brokers: int, heap: str = "256m", more: Mapping[str, str] | None = None
+    bootstrap: str,
+    brokers: int,
+    heap: str = "256m",
+    more: Mapping[str, str] | None = None,
+    *,
+    old: bool = False,
 ) -> Iterator[tuple[str, KafkaCluster | None]]:
     """The address of the given Apache Kafka, or of one that is started here, with ``more``
-    settings."""
+    settings. ``old``: start the release ``OLD_KAFKA``."""
     if bootstrap:
         yield bootstrap, None
         return
-    kafka_jars.fetch()
     settings = {**SETTINGS, **_KAFKAS, **(_OF_SEVERAL if brokers > 1 else {}), **(more or {})}
-    cluster = KafkaCluster(brokers, settings, heap, kafka_jars.CLASSPATH)
+    if old:
+        cluster = KafkaCluster(brokers, settings, heap, version=OLD_KAFKA)
+    else:
+        kafka_jars.fetch()
+        cluster = KafkaCluster(brokers, settings, heap, kafka_jars.CLASSPATH)
     try:
         cluster.start()
         yield cluster.bootstrap, cluster

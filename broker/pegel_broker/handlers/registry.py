@@ -9,6 +9,7 @@ from pegel.protocol.api_keys import APIS, ApiInfo
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.handlers.confirmed import COORDINATOR_APIS, confirmed
 from pegel_broker.handlers.context import Broker
+from pegel_broker.handlers.old_versions import with_old_versions
 from pegel_broker.handlers.request import Handler, M
 
 # Deletes the group with this id; returns None if the group is not of its kind.
@@ -25,7 +26,8 @@ def handles(kind: type[M]) -> Callable[[Handler[M]], Handler[M]]:
 
     def register(handler: Handler[M]) -> Handler[M]:
         assert api_key not in _handlers, f"{api_key.name} has two handlers"
-        _handlers[api_key] = confirmed(handler) if api_key in COORDINATOR_APIS else handler
+        current = confirmed(handler) if api_key in COORDINATOR_APIS else handler
+        _handlers[api_key] = with_old_versions(APIS[api_key], current)
         _advertised[api_key] = APIS[api_key]
         return handler
 

@@ -147,6 +147,11 @@ class ApiInfo(NamedTuple):
         return self.key.name.lower()
 
     @property
+    def current_from(self) -> int:
+        """The lowest version that Pegel's client sends. Brokers convert the *old* ones below it."""
+        return _CURRENT_FROM.get(self.key, self.min_version)
+
+    @property
     def client_version(self) -> int:
         """The highest version that Pegel's client chooses by itself."""
         return _CLIENT_VERSIONS.get(self.key, self.max_version)
@@ -156,10 +161,10 @@ class ApiInfo(NamedTuple):
 _VERSIONS = {
     ApiKey.PRODUCE: (3, 13, 9),
     ApiKey.FETCH: (4, 18, 12),
-    ApiKey.LIST_OFFSETS: (1, 11, 6),
+    ApiKey.LIST_OFFSETS: (0, 11, 6),
     ApiKey.METADATA: (0, 13, 9),
-    ApiKey.OFFSET_COMMIT: (2, 10, 8),
-    ApiKey.OFFSET_FETCH: (1, 10, 6),
+    ApiKey.OFFSET_COMMIT: (0, 10, 8),
+    ApiKey.OFFSET_FETCH: (0, 10, 6),
     ApiKey.FIND_COORDINATOR: (0, 6, 3),
     ApiKey.JOIN_GROUP: (0, 9, 6),
     ApiKey.HEARTBEAT: (0, 4, 4),
@@ -169,29 +174,29 @@ _VERSIONS = {
     ApiKey.LIST_GROUPS: (0, 5, 3),
     ApiKey.SASL_HANDSHAKE: (0, 1, NEWEST),
     ApiKey.API_VERSIONS: (0, 5, 3),
-    ApiKey.CREATE_TOPICS: (2, 7, 5),
-    ApiKey.DELETE_TOPICS: (1, 6, 4),
+    ApiKey.CREATE_TOPICS: (0, 7, 5),
+    ApiKey.DELETE_TOPICS: (0, 6, 4),
     ApiKey.DELETE_RECORDS: (0, 2, 2),
     ApiKey.INIT_PRODUCER_ID: (0, 5, 2),
-    ApiKey.OFFSET_FOR_LEADER_EPOCH: (2, 4, 4),
+    ApiKey.OFFSET_FOR_LEADER_EPOCH: (0, 4, 4),
     ApiKey.ADD_PARTITIONS_TO_TXN: (0, 5, 3),
     ApiKey.ADD_OFFSETS_TO_TXN: (0, 4, 3),
     ApiKey.END_TXN: (0, 5, 3),
-    ApiKey.WRITE_TXN_MARKERS: (1, 2, 1),
+    ApiKey.WRITE_TXN_MARKERS: (0, 2, 1),
     ApiKey.TXN_OFFSET_COMMIT: (0, 6, 3),
-    ApiKey.DESCRIBE_ACLS: (1, 3, 2),
-    ApiKey.CREATE_ACLS: (1, 3, 2),
-    ApiKey.DELETE_ACLS: (1, 3, 2),
-    ApiKey.DESCRIBE_CONFIGS: (1, 4, 4),
+    ApiKey.DESCRIBE_ACLS: (0, 3, 2),
+    ApiKey.CREATE_ACLS: (0, 3, 2),
+    ApiKey.DELETE_ACLS: (0, 3, 2),
+    ApiKey.DESCRIBE_CONFIGS: (0, 4, 4),
     ApiKey.ALTER_CONFIGS: (0, 2, 2),
-    ApiKey.ALTER_REPLICA_LOG_DIRS: (1, 2, 2),
-    ApiKey.DESCRIBE_LOG_DIRS: (1, 5, 2),
+    ApiKey.ALTER_REPLICA_LOG_DIRS: (0, 2, 2),
+    ApiKey.DESCRIBE_LOG_DIRS: (0, 5, 2),
     ApiKey.SASL_AUTHENTICATE: (0, 2, 2),
     ApiKey.CREATE_PARTITIONS: (0, 3, 2),
-    ApiKey.CREATE_DELEGATION_TOKEN: (1, 3, 2),
-    ApiKey.RENEW_DELEGATION_TOKEN: (1, 2, 2),
-    ApiKey.EXPIRE_DELEGATION_TOKEN: (1, 2, 2),
-    ApiKey.DESCRIBE_DELEGATION_TOKEN: (1, 3, 2),
+    ApiKey.CREATE_DELEGATION_TOKEN: (0, 3, 2),
+    ApiKey.RENEW_DELEGATION_TOKEN: (0, 2, 2),
+    ApiKey.EXPIRE_DELEGATION_TOKEN: (0, 2, 2),
+    ApiKey.DESCRIBE_DELEGATION_TOKEN: (0, 3, 2),
     ApiKey.DELETE_GROUPS: (0, 3, 2),
     ApiKey.ELECT_LEADERS: (0, 2, 2),
     ApiKey.INCREMENTAL_ALTER_CONFIGS: (0, 1, 1),
@@ -243,6 +248,27 @@ _VERSIONS = {
     ApiKey.WATCH_STATE: (0, 2, 0),
     ApiKey.DESCRIBE_GROUP_ACTIVITY: (0, 1, 0),
     ApiKey.CHECK_REPLICA: (0, 0, 0),
+}
+
+# Kafka 4 has removed the versions before these (KIP-896), which older clients still send.
+_CURRENT_FROM = {
+    ApiKey.LIST_OFFSETS: 1,
+    ApiKey.OFFSET_COMMIT: 2,
+    ApiKey.OFFSET_FETCH: 1,
+    ApiKey.CREATE_TOPICS: 2,
+    ApiKey.DELETE_TOPICS: 1,
+    ApiKey.OFFSET_FOR_LEADER_EPOCH: 2,
+    ApiKey.WRITE_TXN_MARKERS: 1,
+    ApiKey.DESCRIBE_ACLS: 1,
+    ApiKey.CREATE_ACLS: 1,
+    ApiKey.DELETE_ACLS: 1,
+    ApiKey.DESCRIBE_CONFIGS: 1,
+    ApiKey.ALTER_REPLICA_LOG_DIRS: 1,
+    ApiKey.DESCRIBE_LOG_DIRS: 1,
+    ApiKey.CREATE_DELEGATION_TOKEN: 1,
+    ApiKey.RENEW_DELEGATION_TOKEN: 1,
+    ApiKey.EXPIRE_DELEGATION_TOKEN: 1,
+    ApiKey.DESCRIBE_DELEGATION_TOKEN: 1,
 }
 
 _CLIENT_VERSIONS = {

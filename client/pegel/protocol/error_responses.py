@@ -18,7 +18,7 @@ _OWN = {"timestamp", "leader_epoch"}
 # The same in the response itself; its elements are named by them.
 _OWN_OF_RESPONSES = {"protocol_type", "protocol_name"}
 # What fields say where there is no result, if that is not their default.
-_NOTHING = {"base_offset": -1, "low_watermark": -1}
+_NOTHING = {"base_offset": -1, "committed_offset": -1, "low_watermark": -1}
 _NOTHING_OF_RESPONSES = {**_NOTHING, "producer_id": -1, "producer_epoch": -1}
 
 

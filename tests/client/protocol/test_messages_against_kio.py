@@ -97,7 +97,8 @@ MAIN_MESSAGES = [cls for cls in KAFKAS if cls.api_key in MAIN_APIS]
 )
 def test_messages_have_the_same_bytes_as_in_kio(cls: type[Message]) -> None:
     for version in versions_of(cls):
-        if version == NEWER_THAN_KIO.get(cls.api_key):
+        # kio lacks the old versions too. The conformance suite has Kafka 3.9's answers to those.
+        if version == NEWER_THAN_KIO.get(cls.api_key) or version < APIS[cls.api_key].current_from:
             for message in samples(cls, version):
                 assert decode_body(cls, version, encode_body(message, version)) == message
             continue

@@ -14,7 +14,9 @@ from dev.conformance.report import Told
 from dev.conformance.script import Conversation, Step, conversations, soonest
 from dev.conformance.servers import pegel
 from dev.support.tiers import marked
+from pegel.protocol.api_keys import ApiKey
 from pegel.testing import ClusterError
+from pegel_broker.handlers.registry import advertised
 from pegel_controller.config import BROKER_CONFIGS, TOPIC_CONFIGS
 
 AREAS = sorted({conversation.area for conversation in conversations()})
@@ -40,6 +42,37 @@ async def test_responses_are_those_of_apache_kafka(area: str) -> None:
                 unlike = differences(*key, theirs[key], ours[key])
                 found += told.blocks(explained(unlike, known)[1])
     assert not found, "\n\n".join(found)
+
+
+def _versions_of_kafka_3_9() -> dict[ApiKey, set[int]]:
+    """For each API that Pegel has too, apart from those in the record formats before Kafka 0.11."""
+    (answers,) = kept.read(conversations("old_versions/Versions/*")).values()
+    lowest = {"PRODUCE": 3, "FETCH": 4}
+    return {
+        ApiKey[name]: set(
+            range(lowest.get(name, said.get("min_version", 0)), said.get("max_version", 0) + 1)
+        )
+        for name, said in answers[0]["ApiVersions v0"]["api_keys"].items()
+        if ApiKey[name] in advertised()
+    }
+
+
+def test_brokers_serve_every_version_that_kafka_3_9_serves() -> None:
+    theirs = _versions_of_kafka_3_9()
+    assert len(theirs) > 50
+    for key, versions in theirs.items():
+        ours = advertised()[key]
+        assert versions <= set(range(ours.min_version, ours.max_version + 1)), ours.name
+
+
+def test_every_old_version_has_a_recorded_answer() -> None:
+    wanted = conversations("old_*")
+    answers = kept.read(wanted)
+    assert answers.keys() == {(c.name, version) for c in wanted for version in c.versions}
+    recorded = {(c.section, version) for c in wanted for version in c.versions}
+    for api in advertised().values():
+        for version in range(api.min_version, api.current_from):
+            assert (api.name, version) in recorded
 
 
 def test_conversations_that_change_broker_settings_run_alone() -> None:

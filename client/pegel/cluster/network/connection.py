@@ -106,7 +106,7 @@ def _common_versions(offered: tuple[tuple[int, int, int], ...]) -> Mapping[int, 
     for key, lowest, highest in offered:
         ours = APIS.get(key)
         if ours is not None:
-            low, high = max(ours.min_version, lowest), min(ours.client_version, highest)
+            low, high = max(ours.current_from, lowest), min(ours.client_version, highest)
             if low <= high:
                 common[key] = (low, high)
     return common
@@ -252,7 +252,7 @@ class Connection:
                     connection._refuse_controller()
                 else:
                     connection.versions = {
-                        i.key: (i.min_version, i.client_version) for i in APIS.values()
+                        i.key: (i.current_from, i.client_version) for i in APIS.values()
                     }
                 on_greeted()
                 if credentials is not None:
@@ -366,11 +366,11 @@ class Connection:
         ours = APIS.get(api_key)
         name = str(api_key) if ours is None else ours.name
         for key, lowest, highest in self._offered:
-            if key == api_key and ours is not None and highest < ours.min_version:
+            if key == api_key and ours is not None and highest < ours.current_from:
                 return (
                     f"is too old for this request, which was not sent: it supports {name} up to "
                     f"version {highest}, and this client supports it from version "
-                    f"{ours.min_version} on"
+                    f"{ours.current_from} on"
                 )
             if key == api_key:
                 return f"speaks {name} from version {lowest} on, which is too new for this client"

@@ -1,4 +1,4 @@
-"""AlterReplicaLogDirs (API 34), versions 1 and 2 (KIP-113)."""
+"""AlterReplicaLogDirs (API 34), versions 0 to 2 (KIP-113)."""
 
 from __future__ import annotations
 

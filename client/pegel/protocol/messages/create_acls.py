@@ -1,4 +1,4 @@
-"""CreateAcls (API 30), versions 1 to 3 (KIP-140).
+"""CreateAcls (API 30), versions 0 to 3 (KIP-140).
 
 Version 1 adds patterns of names (KIP-290), version 2 is flexible.
 """

@@ -1,4 +1,4 @@
-"""CreateDelegationToken (API 38), versions 1 to 3 (KIP-48).
+"""CreateDelegationToken (API 38), versions 0 to 3 (KIP-48).
 
 Version 2 is flexible, version 3 makes tokens for others (KIP-373).
 """

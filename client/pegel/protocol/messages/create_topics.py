@@ -1,4 +1,4 @@
-"""CreateTopics (API 19), versions 2 to 7.
+"""CreateTopics (API 19), versions 0 to 7.
 
 From version 4 on, -1 partitions or replicas selects the broker's default (KIP-464). Only from
 version 6 on can a quota refuse the request (KIP-599).

@@ -1,4 +1,4 @@
-"""DeleteTopics (API 20), versions 1 to 6.
+"""DeleteTopics (API 20), versions 0 to 6.
 
 Clients understand TOPIC_DELETION_DISABLED from version 3 on. Only from version 5 on can a quota
 refuse the request (KIP-599). In version 6, each topic has either a name or an id.

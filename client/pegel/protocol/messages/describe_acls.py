@@ -1,4 +1,4 @@
-"""DescribeAcls (API 29), versions 1 to 3 (KIP-140).
+"""DescribeAcls (API 29), versions 0 to 3 (KIP-140).
 
 Version 1 adds patterns of names (KIP-290), version 2 is flexible.
 """

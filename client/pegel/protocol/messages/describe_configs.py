@@ -1,4 +1,4 @@
-"""DescribeConfigs (API 32), versions 1 to 4."""
+"""DescribeConfigs (API 32), versions 0 to 4."""
 
 from __future__ import annotations
 

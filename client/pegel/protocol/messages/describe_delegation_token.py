@@ -1,4 +1,4 @@
-"""DescribeDelegationToken (API 41), versions 1 to 3 (KIP-48).
+"""DescribeDelegationToken (API 41), versions 0 to 3 (KIP-48).
 
 Version 2 is flexible, version 3 tells who asked for a token (KIP-373).
 """

@@ -1,4 +1,4 @@
-"""DescribeLogDirs (API 35), versions 1 to 5."""
+"""DescribeLogDirs (API 35), versions 0 to 5."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""ExpireDelegationToken (API 40), versions 1 and 2 (KIP-48)."""
+"""ExpireDelegationToken (API 40), versions 0 to 2 (KIP-48)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""ListOffsets (API 2), versions 1 to 11.
+"""ListOffsets (API 2), versions 0 to 11.
 
 Negative timestamps name places in the log: -1 its end, -2 its start, and -3 the record with the
 highest timestamp (from version 7 on). -4, -5 and -6 concern tiered storage, and need versions 8, 9

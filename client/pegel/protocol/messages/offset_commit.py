@@ -1,4 +1,4 @@
-"""OffsetCommit (API 8), versions 2 to 10.
+"""OffsetCommit (API 8), versions 0 to 10.
 
 Members with the consumer protocol need version 9, whose clients understand STALE_MEMBER_EPOCH and
 GROUP_ID_NOT_FOUND. Version 10 has topic ids instead of names (KIP-848).

@@ -1,4 +1,4 @@
-"""OffsetFetch (API 9), versions 1 to 10.
+"""OffsetFetch (API 9), versions 0 to 10.
 
 From version 2 on, null instead of topics asks for all of a group's offsets. A request is about one
 group up to version 7, and has a list of groups afterwards. Members with the consumer protocol

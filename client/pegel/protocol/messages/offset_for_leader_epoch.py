@@ -1,4 +1,4 @@
-"""OffsetForLeaderEpoch (API 23), versions 2 to 4.
+"""OffsetForLeaderEpoch (API 23), versions 0 to 4.
 
 Followers and consumers ask where an epoch ends, to find out whether a log has diverged.
 """

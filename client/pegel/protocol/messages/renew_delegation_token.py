@@ -1,4 +1,4 @@
-"""RenewDelegationToken (API 39), versions 1 and 2 (KIP-48)."""
+"""RenewDelegationToken (API 39), versions 0 to 2 (KIP-48)."""
 
 from __future__ import annotations
 

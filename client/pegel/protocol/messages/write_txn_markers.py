@@ -1,4 +1,4 @@
-"""WriteTxnMarkers (API 27), versions 1 to 2.
+"""WriteTxnMarkers (API 27), versions 0 to 2.
 
 The tagged fields are Pegel's own: a coordinator asks for a receipt for each commit marker.
 """

@@ -17,6 +17,7 @@ Origins = dict[Place, int]
 
 _BASE_OFFSET = struct.Struct(">q")  # the first field of a batch; its checksum does not cover it
 _UNLIMITED = 2**63 - 1  # Like negative values, this is not a position in a log.
+_OFFSET_LIST = "old_style_offsets"  # the result of ListOffsets in version 0
 _TOPICS = ("name", "topic", "topic_name")
 _PARTITIONS = ("partition", "partition_index", "index")
 
@@ -37,6 +38,8 @@ def for_client(response: Message, origins: Origins, topics: Mapping[UUID, str]) 
             part.records = bytearray(value)
             for position, header in iter_batches(value):
                 _BASE_OFFSET.pack_into(part.records, position, header.base_offset - origin)
+        elif name == _OFFSET_LIST:
+            setattr(part, name, [max(offset - origin, 0) for offset in value])
         else:
             setattr(part, name, max(value - origin, -1 if name == "committed_offset" else 0))
     yield
@@ -70,4 +73,6 @@ def _offsets(
 def _has_offsets(name: str, value: Any) -> bool:
     if name == "records":
         return isinstance(value, Buffer)
+    if name == _OFFSET_LIST:
+        return True
     return name.endswith(("offset", "watermark")) and 0 <= value < _UNLIMITED
