@@ -78,7 +78,7 @@ def fetch(request: Request[FetchRequest[list[FetchItem]]]) -> Answer:
         read_committed=message.isolation_level == 1,
         rack=message.rack_id,
         allow_follower=version >= 11,
-        may_stay_on_follower=follower or max_wait_ms <= 0 or _has_rack(request),
+        may_stay_on_former_leader=follower or max_wait_ms <= 0 or _has_rack(request),
     )
     if watched:  # reads only the partitions of the session that have changed
         build = partial(_response, request, plan, resolved)
@@ -90,8 +90,9 @@ def fetch(request: Request[FetchRequest[list[FetchItem]]]) -> Answer:
 def _has_rack(request: Request[FetchRequest[list[FetchItem]]]) -> bool:
     """Whether this broker has a rack, so that leaders send it new high watermarks promptly.
 
-    No consumer is redirected to a follower without a rack. One that waits there has missed a leader
-    change, as happens to clients that send no leader epoch.
+    No consumer is redirected to a follower without a rack. If such a follower has led the
+    partition, a consumer that waits there has probably missed the leader change, as happens to
+    clients that send no leader epoch.
     """
     own = request.broker.image.brokers.get(request.broker.node_id)
     return own is not None and bool(own.rack)

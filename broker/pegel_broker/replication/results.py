@@ -133,7 +133,7 @@ class FetchPlan:
         "items",
         "max_bytes",
         "max_wait_ms",
-        "may_stay_on_follower",
+        "may_stay_on_former_leader",
         "min_bytes",
         "rack",
         "read_committed",
@@ -152,7 +152,7 @@ class FetchPlan:
         read_committed: bool = False,
         rack: str = "",
         allow_follower: bool = False,
-        may_stay_on_follower: bool = True,
+        may_stay_on_former_leader: bool = True,
     ) -> None:
         self.items = items
         self.max_wait_ms = max_wait_ms
@@ -164,8 +164,8 @@ class FetchPlan:
         self.rack = rack
         # Clients that report their rack can be redirected to a follower (Fetch v11, KIP-392).
         self.allow_follower = allow_follower
-        # Whether a follower keeps a consumer that has read all of its records.
-        self.may_stay_on_follower = may_stay_on_follower
+        # Whether a follower that has led keeps a consumer that has read all of its records.
+        self.may_stay_on_former_leader = may_stay_on_former_leader
 
 
 class PartitionFetchResult:

@@ -10,6 +10,7 @@ from dev.simulation.cluster.story import story
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge, share_fetch
 from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
+from pegel.types import TopicPartition
 
 
 def test_a_consumer_leaves_the_follower_in_its_rack_when_that_disk_is_full():
@@ -38,10 +39,10 @@ def test_a_consumer_leaves_the_follower_in_its_rack_when_that_disk_is_full():
         assert machine.node.replicas.replica("t", 0).core.high_watermark == 1
 
 
-def fetch_at_follower(told, offset):
+def fetch_at_follower(told, offset, follower=None):
     """Start a fetch that no leader has redirected, as after a leader change."""
     connections = Connections(told.cluster.network.for_process(told.loop, "client"))
-    connection = told.run(connections.take((f"n{told.leader % 3 + 1}", CLIENT_PORT)))
+    connection = told.run(connections.take((f"n{follower or told.leader % 3 + 1}", CLIENT_PORT)))
 
     async def fetch():
         wanted = [FetchPartition(partition=0, fetch_offset=offset, partition_max_bytes=1 << 20)]
@@ -64,11 +65,30 @@ def test_a_follower_with_a_rack_promptly_serves_consumers_that_the_leader_has_no
             assert fetching.result().records
 
 
-def test_a_follower_without_a_rack_serves_its_records_and_then_refuses_to_wait():
+def test_a_consumer_may_wait_at_a_follower_that_has_never_led():
     with story() as told:
         told.write(b"first")
+        for offset in range(1, 4):
+            fetching = fetch_at_follower(told, offset)
+            told.pass_time(1.0)
+            assert not fetching.done()
+            told.write(b"next")
+            told.pass_time(1.0)
+            assert fetching.result().records
+
+
+def test_a_former_leader_without_a_rack_serves_its_records_and_then_refuses_to_wait():
+    with story() as told:
+        told.write(b"first")
+        former = told.leader
+        waiting = fetch_at_follower(told, 1, former)
+        others = [node for node in (1, 2, 3) if node != former]
+        told.run(told.client.admin.alter_reassignments({TopicPartition("t", 0): [*others, former]}))
+        told.run(told.client.admin.elect_leaders([TopicPartition("t", 0)]))
         told.pass_time(1.0)
-        behind, at_end = fetch_at_follower(told, 0), fetch_at_follower(told, 1)
+        assert told.leader != former
+        assert waiting.result().error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER
+        behind, at_end = fetch_at_follower(told, 0, former), fetch_at_follower(told, 1, former)
         told.pass_time(0.1)
         assert behind.result().records
         assert at_end.result().error_code == ErrorCode.NOT_LEADER_OR_FOLLOWER

@@ -30,7 +30,7 @@ class QuietPartitions(QuietReader):
 
     __slots__ = (
         "_awaits_until",
-        "_has_followers",
+        "_has_former_leaders",
         "_items",
         "_terms",
         "_trusted_until",
@@ -43,13 +43,13 @@ class QuietPartitions(QuietReader):
         self.on_active: Callable[[FetchItem, LocalReplica], None] | None = None
         self._items: dict[LocalReplica, FetchItem] = {}
         self._terms = ("", False)
-        self._has_followers = False  # whether a result may be that of a follower
+        self._has_former_leaders = False  # whether a result may be that of a former leader
         self._awaits_until = self._trusted_until = 0.0
 
     def on_fetch(self, plan: FetchPlan, now: float) -> None:
         """Forget the results if the consumer asks in another way, and now and then to be safe."""
         terms = (plan.rack, plan.allow_follower)
-        must_leave = self._has_followers and not plan.may_stay_on_follower
+        must_leave = self._has_former_leaders and not plan.may_stay_on_former_leader
         if terms != self._terms or must_leave or now > self._trusted_until:
             self.clear()
             self._terms, self._trusted_until = terms, now + FULL_ROUND_SECONDS
@@ -69,7 +69,9 @@ class QuietPartitions(QuietReader):
         if replica in self._items:
             del self.results[self._items[replica]]
         self._items[replica], self.results[item] = item, result
-        self._has_followers |= not isinstance(replica.core.state, Leader)
+        self._has_former_leaders |= replica.core.has_led and not isinstance(
+            replica.core.state, Leader
+        )
         replica.quiet_readers[self] = None
         return True
 
@@ -83,4 +85,4 @@ class QuietPartitions(QuietReader):
     def clear(self) -> None:
         for replica in self._items:
             del replica.quiet_readers[self]
-        self._items, self.results, self._has_followers = {}, {}, False
+        self._items, self.results, self._has_former_leaders = {}, {}, False

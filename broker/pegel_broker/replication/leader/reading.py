@@ -239,7 +239,7 @@ class ConsumerReader(FetchReader):
         if (
             not leads
             and item.fetch_offset >= limit
-            and not (replica.in_sync and plan.may_stay_on_follower)
+            and not (replica.in_sync and (plan.may_stay_on_former_leader or not core.has_led))
         ):
             # This follower would learn of new records late. If it is out of sync, the leader even
             # commits records without it, and it may never get them.

@@ -95,7 +95,15 @@ class Partition:
     restarted since its latest fetch (KIP-903). Also, the replica's log must not have failed.
     """
 
-    __slots__ = ("_may_be_in_sync", "high_watermark", "node_id", "partition", "state", "topic")
+    __slots__ = (
+        "_may_be_in_sync",
+        "has_led",
+        "high_watermark",
+        "node_id",
+        "partition",
+        "state",
+        "topic",
+    )
 
     def __init__(
         self, topic: str, partition: int, node_id: int, may_be_in_sync: Callable[[int, int], bool]
@@ -106,6 +114,7 @@ class Partition:
         # Every in-sync replica has the records below this offset. Only this class changes it.
         self.high_watermark = 0
         self.state: State = Idle()
+        self.has_led = False  # at any time since this process opened the replica
         self._may_be_in_sync = may_be_in_sync
 
     # -- transitions
@@ -128,6 +137,7 @@ class Partition:
         self.high_watermark = max(self.high_watermark, high_watermark)
         if leads:
             self.state = self._new_leader(now, metadata, log_end_offset)
+            self.has_led = True
             return True
         if metadata.leader >= 0 and self.node_id in metadata.replicas:
             if isinstance(state, Follower) and state.epoch == epoch:
