@@ -140,7 +140,7 @@ test-ci: $(STAMP) $(VENV)/.compiled ## run the second tier: more cases, the comp
 	$(call WITHOUT_PROGRAMS,ci and not nightly)
 	$(call WITH_PROGRAMS,ci and not nightly)
 
-test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, new seeds and campaigns (also needs Go, npm, PostgreSQL, Patroni, systemd-nspawn, etcd and root; and Debian with a cross-compiler for arm64, or WITHOUT_ARM=1)
+test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, new seeds and campaigns (also needs Go, npm, kcat, PostgreSQL, Patroni, systemd-nspawn, etcd and root; and Debian with a cross-compiler for arm64, or WITHOUT_ARM=1)
 	$(call WITHOUT_PROGRAMS,nightly)
 	$(call WITH_PROGRAMS,nightly)
 	$(TOOL) test-released

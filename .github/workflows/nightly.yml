@@ -17,7 +17,7 @@ jobs:
       - uses: actions/setup-python@v6
         with: {python-version: "3.11"}
       - run: bash .ci/as-root bash .ci/install
-      - run: bash .ci/as-root apt-get install -y -qq postgresql etcd-server patroni python3-etcd debootstrap systemd-container
+      - run: bash .ci/as-root apt-get install -y -qq kcat postgresql etcd-server patroni python3-etcd debootstrap systemd-container
       - run: bash .ci/as-root env PEGEL_TEST_NO_SKIPS=1 make test-nightly WITHOUT_ARM=1
 
   # Ubuntu's usual sources have no packages for arm64, so the emulated board runs on Debian.
