@@ -321,10 +321,12 @@ class Supervisor:
         pipes = {c.pipe: c for c in self._children.values() if c.pipe >= 0}
         watched = [self._wake[0], *pipes] + ([] if self.input is None else [self.input])
         wanted = [] if self._page is None else self._page.files()
-        for number in readable([*watched, *wanted], timeout):
+        ready = readable([*watched, *wanted], timeout)
+        # Only once, even if browsers wait at both of its addresses: another call would block.
+        if self._page is not None and not set(wanted).isdisjoint(ready):
+            self._page.on_readable()
+        for number in ready:
             if number in wanted:
-                assert self._page is not None
-                self._page.on_readable()
                 continue
             if number == self.input:
                 if not os.read(number, 4096):

@@ -11,6 +11,7 @@ from functools import partial
 from pegel.metrics.listener import ListenerCounters
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.schema import Buffer
+from pegel.runtime.network import name_of_peer
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.context import Broker
 from pegel_broker.network.accounting import Accounting, Sender
@@ -69,8 +70,9 @@ class Channel(FrameProtocol):
 
     is_low_priority = True
 
-    def __init__(self, shared: ListenerState, max_frame_bytes: int) -> None:
+    def __init__(self, shared: ListenerState, listening_host: str, max_frame_bytes: int) -> None:
         super().__init__(max_frame_bytes)
+        self._listening_host = listening_host
         self.shared = shared
         self.peer = "?"
         self.sender = Sender(ClientStats(), self.peer)
@@ -85,8 +87,7 @@ class Channel(FrameProtocol):
 
     def on_connected(self) -> None:
         assert self.transport is not None
-        peer = self.transport.get_extra_info("peername")
-        self.peer = f"{peer[0]}:{peer[1]}" if isinstance(peer, tuple) else str(peer)
+        self.peer = name_of_peer(self.transport.get_extra_info("peername"), self._listening_host)
         client = self.shared.accounting.clients.attach(None, ANONYMOUS, self.peer)
         self.sender = Sender(client, self.peer)
 

@@ -36,8 +36,14 @@ class ClientConnection(Channel):
     _requests: RequestReader
     _responses: ResponseQueue
 
-    def __init__(self, shared: ListenerState, owner: ConnectionOwner, max_frame_bytes: int) -> None:
-        super().__init__(shared, max_frame_bytes)
+    def __init__(
+        self,
+        shared: ListenerState,
+        listening_host: str,
+        owner: ConnectionOwner,
+        max_frame_bytes: int,
+    ) -> None:
+        super().__init__(shared, listening_host, max_frame_bytes)
         self.last_used = 0.0
         self.opened_at = 0.0
         self.login = Login(shared.sasl_server, shared.brokers, shared.called)

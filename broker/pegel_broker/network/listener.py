@@ -170,7 +170,7 @@ class ClientListener:
     async def _listen(
         self, network: Network, shared: Callable[[], ListenerState], host: str, port: int
     ) -> tuple[str, int]:
-        listener = await network.listen(partial(self._accept, shared), host, port)
+        listener = await network.listen(partial(self._accept, shared, host), host, port)
         self._listeners.append(listener)
         return listener.address
 
@@ -180,8 +180,8 @@ class ClientListener:
         for connection in list(self._connections):
             connection.end_pause(Pause.STARTING)
 
-    def _accept(self, shared: Callable[[], ListenerState]) -> ClientConnection:
-        return ClientConnection(shared(), self, self.options.max_request_bytes)
+    def _accept(self, shared: Callable[[], ListenerState], host: str) -> ClientConnection:
+        return ClientConnection(shared(), host, self, self.options.max_request_bytes)
 
     def _may_have(self, address: str) -> int:
         """The current ``max.connections.per.ip``, with its overrides."""

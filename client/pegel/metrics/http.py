@@ -23,7 +23,7 @@ from pegel.metrics.http_types import HttpRequest, Page, Route, json_page, text_p
 from pegel.metrics.listener import ListenerCounters
 from pegel.metrics.site import Site, SiteRequest, Stream
 from pegel.runtime import DiskQueue
-from pegel.runtime.network import Listener, Network
+from pegel.runtime.network import Listener, Network, name_of_peer
 
 __all__ = ["HttpRequest", "HttpServer", "Page", "Route", "json_page", "text_page"]
 
@@ -101,7 +101,7 @@ class HttpServer:
 
     async def start(self, host: str, port: int) -> tuple[str, int]:
         """Listen; returns the bound address. Raises OSError."""
-        self._listener = await self._network.listen(lambda: _Connection(self), host, port)
+        self._listener = await self._network.listen(lambda: _Connection(self, host), host, port)
         self._queue = self._new_queue("http")
         return self._listener.address
 
@@ -344,7 +344,8 @@ def is_far(peer: object) -> bool:
 class _Connection(asyncio.Protocol):
     """Handles one request at a time; reads nothing while a response is being sent."""
 
-    def __init__(self, server: HttpServer) -> None:
+    def __init__(self, server: HttpServer, listening_host: str) -> None:
+        self._listening_host = listening_host
         self._server = server
         self._h11 = h11.Connection(h11.SERVER, max_incomplete_event_size=MAX_REQUEST_BYTES)
         self._transport: asyncio.Transport | None = None
@@ -509,7 +510,7 @@ class _Connection(asyncio.Protocol):
     @property
     def _peer(self) -> str:
         peer = self._transport and self._transport.get_extra_info("peername")
-        return f"{peer[0]}:{peer[1]}" if isinstance(peer, tuple) else "?"
+        return name_of_peer(peer, self._listening_host)
 
     def credentials(self, *, scrapes: bool, calls: bool, browses: bool) -> RequestCredentials:
         """What the request contains to authenticate the visitor."""

@@ -15,6 +15,7 @@ from typing import Protocol, TypeVar
 from weakref import WeakValueDictionary
 
 from pegel.runtime.addresses import Address, first_to_connect, in_turn
+from pegel.runtime.free_ports import HOST
 from pegel.runtime.name_lookup import look_up, look_up_blocking
 from pegel.runtime.parsing.addresses import is_everywhere, write_address
 
@@ -243,7 +244,7 @@ class RealNetwork:
         for address in named:
             if borrower := _borrowed.pop((address.family, port), None):
                 borrower.close_family(address.family)
-        other = [_other_wildcard(named[0].family, port)] if is_everywhere(host) else []
+        other = _other_family(host, named[0].family, port)
         sockets = _listen_on_one_port(named, other, port)
         listener = _RealListener(factory, sockets)
         if other and len(sockets) > 1:
@@ -296,7 +297,7 @@ async def _connect(address: Address) -> socket.socket:
 _ABSENT = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT, errno.EPROTONOSUPPORT)
 # Attempts to find a port for port 0: a port that is free in one family may be taken in the other.
 _PORT_ATTEMPTS = 10
-# Wildcard listeners that also bound the other address family, by that family and port. Such a
+# Listeners that also bound the other address family, by that family and port. Such a
 # listener gives the family up to a listener that names it explicitly, because Kafka allows one
 # listener for each family on a port (KIP-797).
 _borrowed: WeakValueDictionary[tuple[int, int], _RealListener] = WeakValueDictionary()
@@ -315,10 +316,37 @@ def is_this_host(host: str) -> bool:
     return False
 
 
-def _other_wildcard(family: int, port: int) -> Address:
+def listen_on_loopback(port: int) -> list[socket.socket]:
+    """Listen at 127.0.0.1 and, if this host has it, at ::1; port 0 picks a free one.
+
+    The sockets do not block, and that of 127.0.0.1 is the first. Raises OSError.
+    """
+    named = Address(socket.AF_INET, (HOST, port))
+    return _listen_on_one_port([named], _other_family(HOST, named.family, port), port)
+
+
+def name_of_peer(peer: object, listening_host: str) -> str:
+    """A transport's ``peername`` as host:port, which no other connection of the listener has.
+
+    All clients of a listener for 127.0.0.1 have that address, also those that came through ::1.
+    Otherwise, ACLs and limits for the address would depend on how "localhost" resolves.
+    """
+    if not isinstance(peer, tuple):
+        return "?"
+    if listening_host == HOST and peer[0] == "::1":
+        return f"{HOST}:{peer[1]}/ipv6"
+    return f"{peer[0]}:{peer[1]}"
+
+
+def _other_family(host: str, family: int, port: int) -> list[Address]:
+    """The address of the other family at which a listener for ``host`` answers too, if any."""
+    if host == HOST:  # Clients of "localhost" may choose either address.
+        return [Address(socket.AF_INET6, ("::1", port))]
+    if not is_everywhere(host):
+        return []
     if family == socket.AF_INET:
-        return Address(socket.AF_INET6, ("::", port))
-    return Address(socket.AF_INET, ("0.0.0.0", port))
+        return [Address(socket.AF_INET6, ("::", port))]
+    return [Address(socket.AF_INET, ("0.0.0.0", port))]
 
 
 def _listen_on_one_port(

@@ -1,14 +1,63 @@
-"""The standard library's HTTP server, for programs that have no event loop."""
+"""The standard library's HTTP server on loopback, for programs that have no event loop."""
 
 from __future__ import annotations
 
-from http.server import ThreadingHTTPServer
-from socketserver import TCPServer
+import selectors
+import socket
+import threading
+from collections.abc import Callable
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+from pegel.runtime.free_ports import HOST
+from pegel.runtime.network import listen_on_loopback
 
 
 class ThreadedHttpServer(ThreadingHTTPServer):
-    """Does not look up the name of its own address, which can take half a minute on macOS."""
+    """Answers at 127.0.0.1 and at ::1.
 
-    def server_bind(self) -> None:
-        TCPServer.server_bind(self)
-        self.server_name, self.server_port = self.socket.getsockname()[:2]
+    It does not look up the name of its own address, which can take half a minute on macOS.
+    """
+
+    def __init__(
+        self, address: tuple[str, int], handler: Callable[..., BaseHTTPRequestHandler]
+    ) -> None:
+        assert address[0] == HOST
+        self._sockets = listen_on_loopback(address[1])
+        super().__init__(address, handler, bind_and_activate=False)
+        self.socket.close()
+        self.socket = self._sockets[0]
+        self.server_address = self.server_name, self.server_port = self.socket.getsockname()
+        self._stopping, self._stopped = threading.Event(), threading.Event()
+
+    def serve_forever(self, poll_interval: float = 0.5) -> None:
+        """Accept connections until ``shutdown``. The inherited method knows only one socket."""
+        try:
+            with selectors.DefaultSelector() as selector:
+                for listening in self._sockets:
+                    selector.register(listening, selectors.EVENT_READ, listening)
+                while not self._stopping.is_set():
+                    for key, _ in selector.select(poll_interval):
+                        self._accept(key.data)
+        finally:
+            self._stopped.set()
+
+    def _accept(self, listening: socket.socket) -> None:
+        try:
+            connection, peer = listening.accept()
+        except OSError:
+            return
+        connection.setblocking(True)  # on macOS, it inherits the listener's mode
+        try:
+            self.process_request(connection, peer)
+        except RuntimeError:  # no thread could be started
+            self.handle_error(connection, peer)
+            connection.close()
+
+    def shutdown(self) -> None:
+        self._stopping.set()
+        self._stopped.wait()
+
+    def server_close(self) -> None:
+        for listening in self._sockets:
+            listening.close()
+        super().server_close()

@@ -17,7 +17,7 @@ from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeVar
 
-from pegel.runtime.free_ports import HOST
+from pegel.runtime.network import Listener, accept_at, listen_on_loopback
 from pegel.runtime.timeouts import end_tasks
 
 Kind = Literal["client", "controller"]
@@ -46,7 +46,7 @@ class _ProxyPort:
     kind: Kind
     to: tuple[str, int]
     source: int | None = None
-    server: asyncio.Server | None = None
+    server: Listener | None = None
     tasks: set[asyncio.Task[None]] = field(default_factory=set)
 
 
@@ -189,7 +189,10 @@ class FaultyNetwork:
             with contextlib.suppress(OSError, asyncio.CancelledError):
                 await self._pass(door, reader, writer)
 
-        door.server = await asyncio.start_server(on_connection, HOST, door.port)
+        door.server = accept_at(
+            lambda: asyncio.StreamReaderProtocol(asyncio.StreamReader(), on_connection),
+            listen_on_loopback(door.port),
+        )
 
     def _await(self, door: _ProxyPort) -> None:
         """Reopen the port once its target is listening."""

@@ -6,7 +6,8 @@ import asyncio
 
 import pytest
 
-from dev.support.node import running_node
+from dev.support.ipv6 import needs_ipv6
+from dev.support.node import RawClient, running_node
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel_broker.config.principal import ANONYMOUS, BROKER, principal_of_user
@@ -37,6 +38,19 @@ async def test_unauthenticated_clients_are_anonymous(seen: list[tuple[str, str]]
     async with running_node() as node:
         await (await node.connect()).ask(ListGroupsRequest(), 4, ListGroupsResponse)
     assert seen == [(ANONYMOUS, "127.0.0.1")]
+
+
+@needs_ipv6
+@pytest.mark.parametrize("host", ["127.0.0.1", "::1"])
+async def test_a_client_at_the_ipv6_loopback_has_the_address_of_the_listener(
+    seen: list[tuple[str, str]], host: str
+) -> None:
+    """An ACL for 127.0.0.1 holds for every client of a listener that names that address."""
+    async with running_node(host=host) as node:
+        client = RawClient(*await asyncio.open_connection("::1", node.node.addresses.client[1]))
+        await client.ask(ListGroupsRequest(), 4, ListGroupsResponse)
+        client.close()
+    assert seen == [(ANONYMOUS, host)]
 
 
 async def test_authenticated_clients_have_their_user_name_and_brokers_their_own(

@@ -8,13 +8,22 @@ import socket
 from collections import Counter
 from collections.abc import Callable
 from contextlib import ExitStack, closing
+from functools import partial
 from typing import Any, cast
 from unittest.mock import Mock
 
 import pytest
 import uvloop
 
-from pegel.runtime.network import ACCEPTED_PER_TURN, KEEPALIVE_IDLE, RealNetwork, is_unheard
+from dev.support.ipv6 import needs_ipv6
+from dev.support.node import free_port
+from pegel.runtime.network import (
+    ACCEPTED_PER_TURN,
+    KEEPALIVE_IDLE,
+    RealNetwork,
+    is_unheard,
+    listen_on_loopback,
+)
 
 
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
@@ -93,17 +102,6 @@ async def test_an_address_in_use_is_reported() -> None:
     again.close()
 
 
-def _has_ipv6() -> bool:
-    try:
-        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
-    except OSError:
-        return False
-    return True
-
-
-needs_ipv6 = pytest.mark.skipif(not _has_ipv6(), reason="this host has no IPv6")
-
-
 class _Greeter(asyncio.Protocol):
     """Tells the client which listener it has reached, and as whom."""
 
@@ -135,6 +133,31 @@ async def test_a_wildcard_accepts_both_families_on_one_port(wildcard: str) -> No
 
 
 @needs_ipv6
+async def test_a_loopback_listener_answers_at_both_addresses_and_at_no_other() -> None:
+    listener = await RealNetwork().listen(lambda: _Greeter("local"), "127.0.0.1", 0)
+    host, port = listener.address
+    assert host == "127.0.0.1"
+    assert await _greeting("127.0.0.1", port) == "local greets 127.0.0.1"
+    assert await _greeting("::1", port) == "local greets ::1"
+    listener.close()
+    sockets = listen_on_loopback(port)  # Both addresses are free again.
+    assert [each.getsockname()[:2] for each in sockets] == [("127.0.0.1", port), ("::1", port)]
+    for each in sockets:
+        each.close()
+
+
+@needs_ipv6
+@pytest.mark.parametrize("named_first", [False, True])
+async def test_a_listener_that_names_the_other_loopback_address_gets_it(named_first: bool) -> None:
+    port, hosts = free_port(), ["127.0.0.1", "::1"][:: -1 if named_first else 1]
+    listeners = [await RealNetwork().listen(partial(_Greeter, host), host, port) for host in hosts]
+    for host in hosts:
+        assert await _greeting(host, port) == f"{host} greets {host}"
+    for listener in listeners:
+        listener.close()
+
+
+@needs_ipv6
 async def test_each_family_can_have_its_own_listener_on_a_port() -> None:
     first = await RealNetwork().listen(lambda: _Greeter("first"), "0.0.0.0", 0)
     port = first.address[1]
@@ -147,9 +170,9 @@ async def test_each_family_can_have_its_own_listener_on_a_port() -> None:
     second.close()
 
 
-@pytest.mark.parametrize("wildcard", ["0.0.0.0", "::"])
-async def test_a_wildcard_works_on_a_host_without_ipv6(
-    wildcard: str, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("host", ["0.0.0.0", "::", "127.0.0.1"])
+async def test_a_listener_for_both_families_works_on_a_host_without_ipv6(
+    host: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     create = socket.socket.__init__
 
@@ -159,7 +182,7 @@ async def test_a_wildcard_works_on_a_host_without_ipv6(
         create(self, family, *more, **named)
 
     monkeypatch.setattr(socket.socket, "__init__", without_ipv6)
-    listener = await RealNetwork().listen(lambda: _Greeter("all"), wildcard, 0)
+    listener = await RealNetwork().listen(lambda: _Greeter("all"), host, 0)
     assert await _greeting("127.0.0.1", listener.address[1]) == "all greets 127.0.0.1"
     listener.close()
     with pytest.raises(OSError, match="not supported"):

@@ -10,6 +10,7 @@ from contextlib import suppress
 
 import pytest
 
+from dev.support.ipv6 import needs_ipv6
 from dev.support.node import free_port
 from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
@@ -105,6 +106,22 @@ def test_a_cut_holds_what_is_sent_and_its_end_lets_it_go(
         assert _hear(connection, QUIET) is None
         network.heal()
         assert _hear(connection) == b"during"
+
+
+@needs_ipv6
+def test_faults_affect_the_other_loopback_address_too(
+    network: FaultyNetwork, echo: tuple[Echo, int]
+) -> None:
+    address = "::1", _controller_door(network, echo[1])
+    network.cut(1, 2)
+    with socket.create_connection(address, timeout=WAIT) as connection:
+        connection.sendall(b"during")
+        assert _hear(connection, QUIET) is None
+        network.heal()
+        assert _hear(connection) == b"during"
+    network.refuse(2)
+    with pytest.raises(ConnectionRefusedError):
+        socket.create_connection(address, timeout=WAIT)
 
 
 def test_a_cut_is_of_two_nodes_and_of_a_kind(

@@ -1,4 +1,4 @@
-"""The part of the fault page in ``pegel up``: a listening socket, until a browser connects.
+"""The part of the fault page in ``pegel up``: listening sockets, until a browser connects.
 
 Then a separate process is started, which serves the page as long as the cluster runs.
 """
@@ -13,7 +13,7 @@ import sys
 import time
 from collections.abc import Callable
 
-from pegel.runtime.free_ports import HOST
+from pegel.runtime.network import listen_on_loopback
 from pegel.runtime.parsing.addresses import write_address
 from pegel_broker.extension.cluster_page import ClusterContext, CommandResult, NodeCommand
 
@@ -25,32 +25,29 @@ class PageHost:
     """A ``ClusterPage`` that starts the page's process when the first browser connects.
 
     ``carry_out`` runs the commands of that process. ``serve`` is what runs in it, with the
-    listening socket and the one for commands.
+    listening sockets and the one for commands.
     """
 
     def __init__(
         self,
         port: int,
         carry_out: Callable[[NodeCommand], CommandResult],
-        serve: Callable[[socket.socket, socket.socket], None],
+        serve: Callable[[list[socket.socket], socket.socket], None],
     ) -> None:
         """Listen on ``port`` of this host, or on another one if it is taken."""
         self._carry_out = carry_out
         self._serve = serve
-        self._listening = socket.socket()
-        self._listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
-            self._listening.bind((HOST, port))
+            self._listening = listen_on_loopback(port)
         except OSError:
-            self._listening.bind((HOST, 0))
-        self._listening.listen(64)
+            self._listening = listen_on_loopback(0)
         self._orders: socket.socket | None = None
         self._received = b""
         self._pids: list[int] = []  # of the page's process, and of previous ones until ``reap``
 
     @property
     def address(self) -> str:
-        return write_address(*self._listening.getsockname())
+        return write_address(*self._listening[0].getsockname())
 
     @property
     def is_open(self) -> bool:
@@ -58,7 +55,8 @@ class PageHost:
         return self._orders is not None
 
     def files(self) -> list[int]:
-        return [self._listening.fileno() if self._orders is None else self._orders.fileno()]
+        sockets = self._listening if self._orders is None else [self._orders]
+        return [each.fileno() for each in sockets]
 
     def on_readable(self) -> None:
         """A browser has connected, or the page's process sent a command."""
@@ -104,13 +102,15 @@ class PageHost:
 
     def close_in_child(self) -> None:
         """Called in a node's process, which has inherited copies."""
-        self._listening.close()
+        for each in self._listening:
+            each.close()
         if self._orders is not None:
             self._orders.close()
 
     def close(self) -> None:
         """Kill the process at once: it has nothing to save, and may be waiting for paused nodes."""
-        self._listening.close()
+        for each in self._listening:
+            each.close()
         if self._orders is not None:
             self._orders.close()
             self._orders = None
@@ -123,7 +123,7 @@ class PageHost:
 
 
 def new_cluster_page(cluster: ClusterContext) -> PageHost:
-    def serve(listening: socket.socket, commands: socket.socket) -> None:
+    def serve(listening: list[socket.socket], commands: socket.socket) -> None:
         from pegel_broker.addons.page.faults.owner import OwnerLogin
         from pegel_broker.addons.page.faults.process import run_page
 

@@ -43,15 +43,15 @@ _REQUEST_TIMEOUT = 3.0
 
 
 class _InheritedNetwork(RealNetwork):
-    """Uses the socket on which ``pegel up`` already listens."""
+    """Uses the sockets on which ``pegel up`` already listens."""
 
-    def __init__(self, listening: socket.socket) -> None:
+    def __init__(self, listening: list[socket.socket]) -> None:
         self._listening = listening
 
     async def listen(
         self, factory: Callable[[], asyncio.BaseProtocol], host: str, port: int
     ) -> Listener:
-        return accept_at(factory, [self._listening])
+        return accept_at(factory, self._listening)
 
 
 class NodeControl:
@@ -152,7 +152,7 @@ async def _serve(
     bootstrap: str,
     config: NodeConfig,
     owner: OwnerLogin | None,
-    listening: socket.socket,
+    listening: list[socket.socket],
     orders: socket.socket,
 ) -> None:
     clock = RealClock()
@@ -223,7 +223,7 @@ def run_page(
     bootstrap: str,
     config: NodeConfig,
     owner: OwnerLogin | None,
-    listening: socket.socket,
+    listening: list[socket.socket],
     orders: socket.socket,
 ) -> None:
     """Run until the other end of ``orders`` is closed; ``config`` is that of any node.

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import socket
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
@@ -18,6 +17,7 @@ from typing import Any, Protocol
 from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 from pegel.protocol.schema import Message
 from pegel.runtime.free_ports import HOST, Ports
+from pegel.runtime.network import Listener, accept_at, listen_on_loopback
 from pegel.runtime.timeouts import end_tasks
 from pegel.testing.suite.messages.clients import Clients, Member, Peer
 from pegel.testing.suite.messages.events import Exchange, OnNote
@@ -31,7 +31,6 @@ from pegel.testing.suite.proxy.sequence_gaps import Gaps
 from pegel.types import TopicPartition
 
 _WATCH_INTERVAL = 0.02
-_BACKLOG = 100
 _WRITE_SECONDS = 10.0
 
 Address = tuple[str, int]
@@ -75,7 +74,7 @@ class _Listener:
     port: int
     to: Address
     link: Link = field(default_factory=Link)
-    server: asyncio.Server | None = None
+    server: Listener | None = None
     closed: bool = False  # the broker refuses connections
 
     def close(self) -> None:
@@ -234,18 +233,10 @@ class Proxy:
             await asyncio.wait(self._held, timeout=timeout)
 
     def _open(self, listener: _Listener) -> None:
-        """Listen immediately; connections wait until the event loop accepts them."""
-        sock = socket.create_server((HOST, listener.port), backlog=_BACKLOG)
+        listener.server = accept_at(
+            lambda: self._accept(self, [listener.to]), listen_on_loopback(listener.port)
+        )
         listener.closed = False
-
-        async def serve() -> None:
-            loop = asyncio.get_running_loop()
-            server = await loop.create_server(lambda: self._accept(self, [listener.to]), sock=sock)
-            listener.server = server
-            if listener.closed:
-                server.close()
-
-        self.do(serve())
 
     def refused(self, listener: _Listener) -> None:
         """The broker is down: refuse further connections too, until it is back."""

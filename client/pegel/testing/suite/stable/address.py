@@ -18,6 +18,7 @@ from pegel.client import AsyncClient
 from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
 from pegel.runtime.free_ports import HOST
+from pegel.runtime.network import Listener, accept_at, listen_on_loopback
 from pegel.testing.suite import real_time
 from pegel.testing.suite.messages.names import Names
 from pegel.testing.suite.proxy.connection import Connection
@@ -69,7 +70,7 @@ class StableAddress:
         self._discard = discard
         self._fixtures: dict[Proxy, Fixture] = {}
         self._ports: dict[tuple[int | None, Address], int] = {}
-        self._servers: list[asyncio.Task[asyncio.Server]] = []
+        self._servers: list[Listener] = []
         self._stuck: set[int] = set()  # producers that could not be flushed
         self.follow(outside)
         self._listen(entrance.take(), brokers, None)
@@ -122,7 +123,7 @@ class StableAddress:
                 return
 
     async def close(self) -> None:
-        for server in await asyncio.gather(*self._servers):
+        for server in self._servers:
             server.close()
         await self._outside.close()
         self._discard(self.namespace.names, ())
@@ -130,9 +131,9 @@ class StableAddress:
     def listener_address(self, port_set: int | None, host: str, port: int) -> Address:
         """Return the lasting address of a broker; opened on first use."""
         if (key := (port_set, (host, port))) not in self._ports:
-            listener = socket.create_server((HOST, 0))
-            self._ports[key] = listener.getsockname()[1]
-            self._listen(listener, [(host, port)], port_set)
+            sockets = listen_on_loopback(0)
+            self._ports[key] = sockets[0].getsockname()[1]
+            self._listen(sockets, [(host, port)], port_set)
         return HOST, self._ports[key]
 
     async def _lead_to(self, proxy: Proxy, state: State | None) -> None:
@@ -208,15 +209,16 @@ class StableAddress:
                 if any(connection.peer is member.peer for member in members):
                     connection.end()
 
-    def _listen(self, listener: socket.socket, to: Sequence[Address], port_set: int | None) -> None:
+    def _listen(
+        self, sockets: list[socket.socket], to: Sequence[Address], port_set: int | None
+    ) -> None:
         candidates = deque(to)
 
         def connect() -> Connection:
             candidates.rotate()  # a client's next attempt avoids a broker that hangs
             return Connection(self.proxy, list(candidates), self, port_set)
 
-        loop = asyncio.get_running_loop()
-        self._servers.append(loop.create_task(loop.create_server(connect, sock=listener)))
+        self._servers.append(accept_at(connect, sockets))
 
     def _warn(self, text: str) -> None:
         if text not in self.warnings:
