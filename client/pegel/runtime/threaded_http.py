@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import selectors
-import socket
 import threading
 from collections.abc import Callable
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from pegel.runtime.free_ports import HOST
 from pegel.runtime.network import listen_on_loopback
+from pegel.runtime.readiness import readable
 
 
 class ThreadedHttpServer(ThreadingHTTPServer):
@@ -32,18 +31,16 @@ class ThreadedHttpServer(ThreadingHTTPServer):
     def serve_forever(self, poll_interval: float = 0.5) -> None:
         """Accept connections until ``shutdown``. The inherited method knows only one socket."""
         try:
-            with selectors.DefaultSelector() as selector:
-                for listening in self._sockets:
-                    selector.register(listening, selectors.EVENT_READ, listening)
-                while not self._stopping.is_set():
-                    for key, _ in selector.select(poll_interval):
-                        self._accept(key.data)
+            while not self._stopping.is_set():
+                for listening in readable(self._sockets, poll_interval):
+                    self.socket = listening
+                    self._accept()
         finally:
             self._stopped.set()
 
-    def _accept(self, listening: socket.socket) -> None:
+    def _accept(self) -> None:
         try:
-            connection, peer = listening.accept()
+            connection, peer = self.get_request()
         except OSError:
             return
         connection.setblocking(True)  # on macOS, it inherits the listener's mode
