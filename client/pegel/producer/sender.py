@@ -15,7 +15,7 @@ from typing import Any, Protocol
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.connection import Connection
-from pegel.cluster.network.pool import PRODUCE, Endpoint
+from pegel.cluster.network.pool import PRODUCE, PRODUCE_WITHOUT_ACKS, Endpoint
 from pegel.config import ProducerOptions
 from pegel.errors import (
     AuthenticationError,
@@ -130,6 +130,7 @@ class Sender:
         self._request_timeout = cluster.options.request_timeout
         self._codec, self._level = options.codec, options.compression_level
         self._acks = options.required_acks
+        self._purpose = PRODUCE if self._acks else PRODUCE_WITHOUT_ACKS
         self._run_scheduled = False
         self._scheduled_at = 0.0
         self._timer: asyncio.TimerHandle | None = None
@@ -393,7 +394,7 @@ class Sender:
         budget: int,
     ) -> int:
         """Send requests to one broker, or connect to it; returns the remaining encoding budget."""
-        connection = self._pool.ready(broker.endpoint, PRODUCE)
+        connection = self._pool.ready(broker.endpoint, self._purpose)
         if connection is None or connection.paused:
             if broker.is_free:
                 broker.connecting_since = now
@@ -420,7 +421,7 @@ class Sender:
             if connection is not None:
                 await Forwarded(connection.drain())
             else:
-                await Forwarded(self._pool.get(broker.endpoint, PRODUCE))
+                await Forwarded(self._pool.get(broker.endpoint, self._purpose))
         except PegelError as error:
             self._cluster.metadata.request_refresh()
             now = self._now()
@@ -671,7 +672,7 @@ class Sender:
         if not broker.in_flight or now - broker.in_flight[0].sent_at < self._cluster.options.stall:
             return
         if broker.keeps_what_others_lead(self._view):
-            self._pool.drop(broker.endpoint.node_id, PRODUCE)
+            self._pool.drop(broker.endpoint.node_id, self._purpose)
 
     def _keep_watch(self) -> None:
         if self._watch is None and self._active:
@@ -691,7 +692,7 @@ class Sender:
             if broker.in_flight and now >= broker.in_flight[0].deadline:
                 error = RequestTimeoutError(f"{broker.endpoint} did not answer a produce request")
                 self._on_done(broker.in_flight[0], error)
-                self._pool.drop(broker.endpoint.node_id, PRODUCE)
+                self._pool.drop(broker.endpoint.node_id, self._purpose)
             else:
                 self._cluster.doubt(now - broker.silent_since)
         self._keep_watch()

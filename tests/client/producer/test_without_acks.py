@@ -10,6 +10,7 @@ import pegel
 from dev.support.certificates import AUTHORITY, NODE
 from dev.support.fake_broker import FakeCluster, _Connection
 from dev.support.waiting import wait_until
+from pegel.cluster.network.connection import Connection
 from pegel.runtime.certificates import present
 from pegel.runtime.encryption import EncryptedNetwork
 from pegel.runtime.network import RealNetwork
@@ -50,6 +51,27 @@ def test_flushed_records_arrive_through_a_link_that_is_slower_than_the_producer(
             producer.flush()
         wait_until(lambda: not cluster.brokers[1].connections)
         assert list(map(int, values_in(cluster))) == list(range(200))
+
+
+async def test_a_flush_waits_until_the_records_have_left_the_host(monkeypatch):
+    unreceived = [1]
+    monkeypatch.setattr(Connection, "unreceived", lambda *_: unreceived[0])
+    async with connected() as (_, client), client.producer(acks=0) as producer:
+        await producer.send("t", b"in the kernel's buffer")
+        flushing = asyncio.create_task(producer.flush())
+        await asyncio.sleep(0.05)
+        assert not flushing.done()
+        unreceived[0] = 0
+        await flushing
+
+
+async def test_records_have_a_connection_on_which_the_broker_sends_nothing():
+    """After a response, Linux delays the TCP acknowledgements that a flush waits for."""
+    async with connected() as (cluster, client), client.producer(acks=0) as producer:
+        await client.send("t", b"order")
+        before = len(cluster.brokers[1].connections)
+        await producer.send("t", b"metric")
+        assert len(cluster.brokers[1].connections) == before + 1
 
 
 async def test_a_producer_leaves_a_silent_leader_after_its_failover():

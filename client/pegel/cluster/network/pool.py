@@ -39,6 +39,9 @@ _log = logging.getLogger("pegel.cluster")
 
 CONTROL = "control"
 PRODUCE = "produce"
+# Linux delays its TCP acknowledgements by 40 ms on a connection on which it expects to respond. A
+# flush with acks=0 waits for them, so those records have a connection without responses.
+PRODUCE_WITHOUT_ACKS = "acks=0 produce"
 FETCH = "fetch"
 
 _RECONNECT_BACKOFF = 0.02
