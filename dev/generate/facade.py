@@ -185,7 +185,8 @@ BODIES = {
     "Producer.flush": '''
         def flush(self, timeout: float | None = None) -> None:
             DOC
-            return self._portal.call_within(timeout, self._inner.flush)
+            with self._inner._sender.losses.flushing():  # also while the buffer is full
+                self._portal.call_within(timeout, self._inner.flush)
     ''',
     "Producer.close": '''
         def close(self, timeout: float | None = None) -> None:

@@ -71,6 +71,7 @@ class ProducerBatch:
     __slots__ = (
         "_abandoned",
         "_loop",
+        "_losses",
         "_overdue",
         "_reserved_at",
         "_reserved_from",
@@ -131,6 +132,7 @@ class ProducerBatch:
         self.awaited = 0
         self.callbacks: Callbacks | None = None
         self.loss: Loss | None = None
+        self._losses: Losses | None = None  # the producer's, once the batch has failed
         self._abandoned = 0  # one bit for each record whose wait was cancelled
         self._overdue = 0  # one bit for each record of which the program knows that it is late
         self.maybe_written = False
@@ -249,10 +251,13 @@ class ProducerBatch:
             self.loss.on_awaited(count - resumed)
 
     def on_abandoned(self, first: int, count: int) -> None:
-        """The wait for these records was cancelled, so their failure is logged, and not raised."""
+        """The wait for these records was cancelled. Their failure is logged, unless flush waits."""
         self.awaited -= count
-        self._abandoned |= _bits(first, count)
         self.on_overdue(first, count)
+        if self.error is not None and self._losses is not None and self._losses.is_flushing:
+            self.loss = self._losses.add(self.error, count)
+            return
+        self._abandoned |= _bits(first, count)
         if self.error is not None:
             self._log_abandoned(count)
 
@@ -280,6 +285,9 @@ class ProducerBatch:
     def fail(self, error: Exception, losses: Losses | None = None) -> None:
         """Fail all records; ``losses`` counts those whose error nobody is waiting for."""
         if not self.done:
+            self._losses = losses
+            if losses is not None and losses.is_flushing:
+                self._abandoned = 0
             if losses is not None and self.unawaited:
                 self.loss = losses.add(error, self.unawaited)
             self.error, self._trace = error, error.__traceback__

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 from pegel.runtime.plurals import counted
 
 # Failures kept separately; later batches are counted with the last one.
@@ -26,6 +29,29 @@ class Losses:
 
     def __init__(self) -> None:
         self._losses: list[Loss] = []
+        # For each flush that is waiting, the first failure that was taken in the meantime.
+        self._flushes: dict[object, list[Exception]] = {}
+
+    @property
+    def is_flushing(self) -> bool:
+        """Whether the program is waiting in ``flush``, and so asks about every record."""
+        return bool(self._flushes)
+
+    @contextmanager
+    def flushing(self) -> Iterator[None]:
+        """Wrap a flush, in any thread. Its end raises the first failure taken within the block.
+
+        Another thread or task may have taken that failure, but this caller must not go on either.
+        """
+        flush = object()
+        taken: list[Exception] = []
+        try:
+            self._flushes[flush] = taken
+            yield
+        finally:
+            self._flushes.pop(flush, None)
+        if taken:
+            raise taken.pop()
 
     def add(self, error: Exception, records: int) -> Loss:
         """Count a failed batch. Tell the returned loss about deliveries that are awaited later."""
@@ -46,4 +72,7 @@ class Losses:
         count = sum(loss.records for loss in untold)
         error = untold[0].error
         error.add_note(f"not acknowledged: {counted(count, 'record')} that nobody awaited")
+        for taken in list(self._flushes.values()):
+            if not taken:
+                taken.append(error)
         return error

@@ -638,19 +638,23 @@ class Producer(Generic[K, V]):
         With acks=0, wait until the records have reached the brokers' hosts.
 
         Raises:
-            PegelError: the first failure of a record whose delivery nobody awaited.
+            PegelError: the first failure that no other call or callback has received. If your wait
+                for a record has timed out or was cancelled, and the record has failed before this
+                call, that was logged instead.
             RequestTimeoutError: not done within ``timeout`` seconds (by default, only the
                 ``delivery_timeout`` of each record limits the wait).
         """
         self._check_loop()
-        try:
-            async with asyncio.timeout(timeout):
-                await self._flush()
-        except TimeoutError:
-            raise RequestTimeoutError(
-                f"not everything was acknowledged in {span(timeout or 0)}"
-            ) from None
-        self._raise_lost()
+        losses = self._sender.losses
+        with losses.flushing():
+            try:
+                async with asyncio.timeout(timeout):
+                    await self._flush()
+            except TimeoutError:
+                raise RequestTimeoutError(
+                    f"not everything was acknowledged in {span(timeout or 0)}"
+                ) from None
+            losses.take()  # which the end of the block raises
 
     async def _flush(self) -> None:
         """Wait for the records; a program that stops waiting knows that they are late."""
@@ -800,11 +804,6 @@ class Producer(Generic[K, V]):
     def is_throttled(self) -> bool:
         """Whether a broker is throttling this client because it exceeds its quota."""
         return self._sender.is_throttled()
-
-    def _raise_lost(self) -> None:
-        error = self._sender.losses.take()
-        if error is not None:
-            raise error
 
     async def _partitions(self, topic: str, timeout: float, partition: int | None) -> int:
         """Return the topic's partition count; raise ValueError if it lacks ``partition``."""

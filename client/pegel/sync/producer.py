@@ -184,11 +184,14 @@ class Producer(ABC, Generic[K, V]):
         With acks=0, wait until the records have reached the brokers' hosts.
 
         Raises:
-            PegelError: the first failure of a record whose delivery nobody awaited.
+            PegelError: the first failure that no other call or callback has received. If your wait
+                for a record has timed out or was cancelled, and the record has failed before this
+                call, that was logged instead.
             RequestTimeoutError: not done within ``timeout`` seconds (by default, only the
                 ``delivery_timeout`` of each record limits the wait).
         """
-        return self._portal.call_within(timeout, self._inner.flush)
+        with self._inner._sender.losses.flushing():  # also while the buffer is full
+            self._portal.call_within(timeout, self._inner.flush)
 
     def close(self, timeout: float | None = None) -> None:
         """Wait until every record has been acknowledged or has failed, and stop.
