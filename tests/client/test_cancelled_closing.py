@@ -2,6 +2,7 @@
 
 import asyncio
 
+import anyio
 import pytest
 
 import pegel
@@ -130,9 +131,39 @@ async def test_a_block_is_left_when_its_coroutine_is_closed_outside_a_task(site)
 
 
 async def _cancel_at_every_await(task):
-    """Cancel as anyio does."""
     while task.cancel():
         await asyncio.sleep(0)
+
+
+@simulated
+async def test_a_worker_that_anyio_cancels_returns_its_job_and_leaves(site):
+    async def hang(_job):
+        scope.cancel()
+        await asyncio.Future()
+
+    await site.write(b"job", 0)
+    with anyio.CancelScope() as scope:
+        await site.client.work("orders", hang, group="workers")
+    assert not (await site.client.admin.describe_group("workers")).members
+    async with asyncio.timeout(5.0), site.client.queue("orders", group="workers") as queue:
+        assert (await anext(queue)).value == b"job"
+
+
+@simulated
+async def test_anyio_still_ends_closing_at_a_deadline_of_its_own(site):
+    producer = site.new_client().producer()
+    await producer.send("orders", b"first")
+    for node_id in site.cluster.nodes:
+        await site.kill(node_id)
+    await producer.send_soon("orders", b"lost")
+    with anyio.CancelScope() as outer:
+        outer.cancel()
+        try:
+            await asyncio.Future()
+        finally:
+            with anyio.move_on_after(1.0, shield=True) as limit:
+                await producer.close()
+    assert limit.cancelled_caught
 
 
 @simulated

@@ -11,9 +11,9 @@ from contextlib import suppress
 from contextvars import ContextVar
 from pathlib import Path
 
+import anyio
 import pytest
 
-import pegel
 from dev.support.tiers import marked
 from tests.client.consumer.simulated import simulated
 
@@ -152,6 +152,15 @@ async def cancelled(program, closed):
         await asyncio.Future()
 
 
+async def cancelled_by_anyio(program, closed):
+    with anyio.CancelScope() as scope:
+        async with closed:
+            await program.make_pending()
+            scope.cancel()
+            await asyncio.Future()
+    assert scope.cancelled_caught
+
+
 async def cancelled_while_closing(program):
     await program.make_pending()
     asyncio.get_running_loop().call_soon(asyncio.current_task().cancel)
@@ -175,12 +184,14 @@ ENDS = {
     "exception": lambda one: block(one, LookupError()),
     "Ctrl-C": lambda one: block(one, KeyboardInterrupt()),
     "cancellation": lambda one: cancelled(one, one.part),
+    "anyio": lambda one: cancelled_by_anyio(one, one.part),
     "close in except": close_in_except,
     "close in finally": close_in_finally,
     "cancelled while closing": cancelled_while_closing,
     "client: block": clients_block,
     "client: exception": lambda one: clients_block(one, LookupError()),
     "client: cancellation": lambda one: cancelled(one, one.client),
+    "client: anyio": lambda one: cancelled_by_anyio(one, one.client),
     "client: timeout of 2 s": client_with_timeout,
     "second": lambda one: second(one, one.part),
     "second, first cancelled": lambda one: second(one, one.part, cancels_first=True),

@@ -19,6 +19,7 @@ from functools import partial
 from math import inf
 from types import CodeType
 
+from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.patience import Cause, Ending
 from pegel.errors import PegelError
 from pegel.runtime.plurals import span
@@ -127,7 +128,7 @@ def closing(
     if timeout is not None:
         deadline = asyncio.get_running_loop().time() + within_deadline(timeout)
     try:
-        with ending_as(replace(ending, propagates=None, deadline=deadline)):
+        with ending_as(replace(ending, propagates=None, deadline=deadline)), cancelled_once():
             yield
     except PegelError as failure:
         if ending.cause not in logs and not ending.only_logs:

@@ -26,6 +26,7 @@ from pegel.addons.queues.ledger import Ledger, Stage, Step, Work
 from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.supply import JobSupply
 from pegel.addons.queues.work_options import WorkOptions
+from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.ending import cause_of, current_ending, ending_as
 from pegel.cluster.patience import Ending
 from pegel.errors import ClosedError, PegelError, TopicNotFoundError
@@ -112,10 +113,11 @@ class Worker:
                 if sentinel.cancelling() and self._options.processes is None:
                     self._count_running()
                 try:
-                    await end_tasks([sentinel, *self._tasks])
+                    with cancelled_once():
+                        await end_tasks([sentinel, *self._tasks])
                     for call in self._overdue:
                         call.cancel()
-                    with ending_as(ending):
+                    with ending_as(ending), cancelled_once():
                         leaving = self._supply.close(is_stopped=True)
                         _, missing = await asyncio.gather(self._caller.close(), leaving)
                 finally:  # also after another cancellation

@@ -10,6 +10,7 @@ from contextlib import suppress
 from contextvars import copy_context
 from dataclasses import dataclass
 
+from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.runtime.caller import Caller, acting_for, current_caller, running_callback
 from pegel.runtime.plurals import span
@@ -117,7 +118,8 @@ class ReaderWork:
         with acting_for(self._runner, task):
             while not task.done():
                 try:
-                    await asyncio.wait([task])
+                    with cancelled_once():
+                        await asyncio.wait([task])
                 except asyncio.CancelledError as cancellation:
                     self._cancellation = cancellation
                     timers = timers or [

@@ -281,7 +281,7 @@ class GroupSession:
             try:
                 await self._end()
                 await self.offsets.close()
-            finally:  # anyio cancels a task again at every await
+            finally:  # also after another cancellation
                 self._member.end()
 
     async def _end(self) -> None:
