@@ -33,7 +33,7 @@ from pegel.cluster.ending import closing, current_ending, leave_block, raise_fir
 from pegel.cluster.keep_alive import HeartbeatRunner, HeartbeatTasks, HeartbeatThread
 from pegel.cluster.outage import Outage
 from pegel.cluster.overlapping_closes import OverlappingCloses
-from pegel.cluster.patience import SHORT_WAIT, Cause
+from pegel.cluster.patience import Cause
 from pegel.config import (
     DEFAULT_ASSIGNORS,
     DEFAULT_MAX_RECORDS,
@@ -63,7 +63,6 @@ from pegel.producer.producer import Producer
 from pegel.producer.serializers import Serializer, Serializers
 from pegel.runtime import Clock, Network
 from pegel.runtime.arguments import check_number
-from pegel.runtime.caller import current_caller, is_in_callback
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
@@ -143,7 +142,7 @@ class AsyncClient:
         # Services are closed after the members above, while heartbeats and connections still work.
         self._services = AsyncExitStack()
         self._closed = False
-        self._closes = OverlappingCloses("the client")
+        self._closes = OverlappingCloses("the client", has_writes=True, has_callbacks=True)
         self.admin = Admin(self._cluster, [ShareGroups(self._cluster)])
         self._queues = Queues(self._cluster, self.admin, on_open=self._other_members.add)
         self._locks = Locks(self._cluster, self._member_heartbeats, self._services)
@@ -177,9 +176,9 @@ class AsyncClient:
 
         Waits for buffered records and commits, as ``Producer.close`` and ``Consumer.close`` do.
         Members leave their groups. Each lock that this client still holds passes to the next
-        waiter. A consumer that another thread or task is closing gets up to 10 seconds to finish.
-        If the client itself is already being closed, this call waits for that, and raises the same
-        failure; in a rebalance callback or a worker's handler or hook, it returns at once.
+        waiter. If another thread or task is already closing the client, this call waits for that,
+        and raises the same failure; in a rebalance callback or a worker's handler or hook, it
+        returns at once.
 
         Args:
             timeout: seconds for all of that, except for the time that ``on_revoked`` takes.
@@ -193,16 +192,8 @@ class AsyncClient:
         if timeout is not None:
             check_number("timeout", timeout)
         with closing("the client", timeout, logs=[Cause.INTERRUPTED]):
-            if not self._closed:
-                with self._closes.first():
-                    await self._close()
-            elif self._closes.is_running and not is_in_callback():  # the first waits for callbacks
-                await self._closes.wait(self._longest_close())
-
-    def _longest_close(self) -> float:
-        """The longest time that closing takes, in seconds, not counting the user's callbacks."""
-        for_records = max((one._sender.longest_wait for one in self._producers), default=0.0)
-        return for_records + self._cluster.options.request_timeout + 2 * SHORT_WAIT
+            for_records = max((one._sender.longest_wait for one in self._producers), default=0.0)
+            await self._closes.run(self._close, for_records + self._cluster.options.request_timeout)
 
     async def _close(self) -> None:
         self._closed = True
@@ -215,14 +206,15 @@ class AsyncClient:
             last_first.push_async_callback(self._services.aclose)
             last_first.push_async_callback(self._close_together)
             for reader in list(self._readers):
-                if reader._has_hooks:  # which run in the caller's task, and may use producers
+                # Callbacks run in the caller's task, and may use producers.
+                if reader._has_hooks and not reader._closed:
                     last_first.push_async_callback(reader.close)
 
     async def _close_together(self) -> None:
         # Producers come first, because their errors matter most.
         parts = [producer._close_with_client() for producer in list(self._producers)]
         parts.append(unclosed.close_dropped(self._cluster))
-        parts += [reader._close_with_client(current_caller()) for reader in list(self._readers)]
+        parts += [reader.close() for reader in list(self._readers)]
         parts += [_in_time(member._close_with_client()) for member in list(self._other_members)]
         outcomes = await asyncio.gather(*parts, return_exceptions=True)
         cut_short = PegelError(

@@ -90,6 +90,32 @@ async def test_a_callback_does_not_wait_for_the_call_that_waits_for_it(site, fir
 
 
 @simulated
+async def test_the_second_task_waits_until_a_consumer_has_left(site):
+    consumer = site.member(on_revoked=lambda _: asyncio.sleep(3.0))
+    await consumer.wait_for_assignment(30.0)
+    first = asyncio.create_task(consumer.close())
+    await asyncio.sleep(0)
+    await consumer.close(timeout=1.0)
+    assert not first.done()
+    await consumer.close()
+    assert first.done()
+    assert not (await site.client.admin.describe_group("g")).members
+
+
+@simulated
+async def test_a_callback_may_close_the_consumer_that_is_closing(site):
+    async def on_revoked(_partitions):
+        async with asyncio.timeout(0.1):
+            await consumer.close()
+        closed.append(True)
+
+    consumer, closed = site.member(on_revoked=on_revoked), []
+    await consumer.wait_for_assignment(30.0)
+    await consumer.close()
+    assert closed
+
+
+@simulated
 async def test_a_task_that_has_outlived_its_callback_waits(site):
     async def close_later():
         await is_closing.wait()

@@ -12,7 +12,7 @@ import logging
 import sys
 from bisect import bisect_right
 from collections.abc import Awaitable, Callable, Container, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from dataclasses import replace
 from functools import partial
@@ -22,6 +22,7 @@ from types import CodeType
 from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.patience import Cause, Ending
 from pegel.errors import PegelError
+from pegel.runtime.caller import setting
 from pegel.runtime.plurals import span
 
 _log = logging.getLogger("pegel.client")
@@ -97,15 +98,9 @@ def _raises_again(code: CodeType, position: int) -> bool:
     return raises
 
 
-@contextmanager
-def ending_as(ending: Ending) -> Iterator[None]:
+def ending_as(ending: Ending) -> AbstractContextManager[None]:
     """Decide what ``current_ending`` returns within the block, and in the tasks that it starts."""
-    token = callers_ending.set(ending)
-    try:
-        yield
-    finally:
-        with suppress(ValueError):  # the garbage collector closes a task in another context
-            callers_ending.reset(token)
+    return setting(callers_ending, ending)
 
 
 @contextmanager

@@ -1,37 +1,60 @@
-"""Lets a call of ``close`` wait for an earlier one that another thread or task has made.
+"""The rule for overlapping calls of ``close``: the first does the work, and later ones wait for it.
 
-Otherwise the later caller would take the work for done, and could end the program before it is.
+Otherwise a later caller would take the work for done, and could end the program before it is.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
 
 from pegel.cluster.ending import ClosingWait, current_ending
+from pegel.cluster.patience import LAST_STEPS
 from pegel.errors import PegelError
+from pegel.runtime.caller import is_in_callback
 
 
 class OverlappingCloses:
-    """Passes the outcome of the first ``close`` call to the calls that arrive while it runs."""
+    """Runs the first ``close`` call, and passes its outcome to the calls that arrive meanwhile.
 
-    def __init__(self, what: str) -> None:
-        self._what = what
+    Args:
+        has_writes: it is an error for later calls if the first does not finish. A consumer or a
+            queue loses nothing then, because its records are delivered again.
+        has_callbacks: the first call waits for the user's callbacks, which must not wait for it.
+    """
+
+    def __init__(self, what: str, *, has_writes: bool, has_callbacks: bool) -> None:
+        self._what, self._has_writes, self._has_callbacks = what, has_writes, has_callbacks
+        self.has_begun = False
         self._waiting: list[asyncio.Future[PegelError | None]] = []
-        self._loop: asyncio.AbstractEventLoop | None = None
+        self._loop: asyncio.AbstractEventLoop | None = None  # while the first call runs
 
-    @property
-    def is_running(self) -> bool:
-        """Whether the first call is running on this event loop. Another loop may have stopped."""
-        return self._loop is asyncio.get_running_loop()
+    async def run(
+        self, close: Callable[[], Awaitable[None]], timeout: float, *, limit: float | None = None
+    ) -> None:
+        """Call ``close``, or wait for the call that is running on this event loop, if any.
 
-    @contextmanager
-    def first(self) -> Iterator[None]:
-        """Wrap the work of the first call. When the block ends, waiting calls get its outcome."""
-        self._loop = asyncio.get_running_loop()
+        Args:
+            timeout: seconds for which the first call may wait for acknowledgements.
+            limit: seconds for which a later call waits, if its caller has said so.
+
+        Raises:
+            PegelError: the first caller's failure, or that caller has not finished.
+        """
+        if not self.has_begun:
+            await self._run_first(close)
+            return
+        is_running = self._loop is not None and self._loop is asyncio.get_running_loop()
+        if is_running and not (self._has_callbacks and is_in_callback()):
+            await self.wait(timeout + LAST_STEPS if limit is None else limit)
+
+    async def _run_first(self, close: Callable[[], Awaitable[None]]) -> None:
+        self.has_begun = True
+        with suppress(RuntimeError):  # the garbage collector closes coroutines outside any loop
+            self._loop = asyncio.get_running_loop()
         try:
-            yield
+            await close()
         except PegelError as failure:
             self._end(failure)
             raise
@@ -42,14 +65,7 @@ class OverlappingCloses:
             self._end(None)
 
     async def wait(self, timeout: float) -> None:
-        """Wait until the first call ends. Call this only if ``is_running`` is true.
-
-        Args:
-            timeout: the longest time to wait, in seconds.
-
-        Raises:
-            PegelError: the first caller's failure, or that caller has not finished.
-        """
+        """Wait for the first call, which is running, for at most ``timeout`` seconds."""
         loop = asyncio.get_running_loop()
         outcome: asyncio.Future[PegelError | None] = loop.create_future()
         self._waiting.append(outcome)
@@ -60,9 +76,9 @@ class OverlappingCloses:
             is_counted_on=lambda: True,
             describe=lambda: f"another thread or task that is closing {self._what}",
         )
-        if not await wait.until(lambda: outcome):
-            raise self._unfinished("is still closing")
-        if (failure := outcome.result()) is not None:
+        has_ended = await wait.until(lambda: outcome)
+        failure = outcome.result() if has_ended else self._unfinished("is still closing")
+        if failure is not None:
             raise failure
 
     def _end(self, failure: PegelError | None) -> None:
@@ -72,7 +88,9 @@ class OverlappingCloses:
             if not outcome.done():
                 outcome.set_result(failure)
 
-    def _unfinished(self, how: str) -> PegelError:
+    def _unfinished(self, how: str) -> PegelError | None:
+        if not self._has_writes:
+            return None
         return PegelError(
             f"another thread or task {how} {self._what}, so the last writes may be lost; "
             "let that call finish before the program ends"

@@ -5,16 +5,17 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
 from datetime import datetime
+from functools import partial
 from types import TracebackType
 from typing import Generic
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.cluster.ending import leave_block, within_deadline
+from pegel.cluster.ending import AFTER_ANY_EXCEPTION, closing, leave_block
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST
+from pegel.cluster.overlapping_closes import OverlappingCloses
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.choice import Choice
@@ -42,7 +43,6 @@ from pegel.errors import (
 )
 from pegel.metrics import clients
 from pegel.runtime.arguments import check_time_left, created_by
-from pegel.runtime.caller import Caller, current_caller
 from pegel.runtime.deprecation import deprecated_plumbing
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
@@ -109,8 +109,9 @@ class Consumer(Generic[K, V]):
         self._running: RunningConsumer[K, V] | None = None
         self._stats = clients.watch_consumer(self)
         self._closing: asyncio.Task[None] | None = None  # after ``_on_dropped``
-        self._closer: Caller = None  # the thread or task that is in ``close``
-        self._closing_ended = asyncio.Event()
+        self._closes = OverlappingCloses(
+            "the consumer", has_writes=False, has_callbacks=self._has_hooks
+        )
         self._warned_of: set[str] = set()
 
     # -- starting and ending
@@ -159,7 +160,8 @@ class Consumer(Generic[K, V]):
         """Stop reading; a group member commits what has been processed and leaves its group.
 
         The record or batch currently being processed is not committed. ``on_revoked`` runs inside
-        this call, for as long as it needs.
+        this call, for as long as it needs. If another thread or task has already called ``close``,
+        this call waits for that one, and raises the same failure.
 
         Args:
             timeout: seconds to wait for the coordinator; a commit that fails is then only logged.
@@ -171,34 +173,19 @@ class Consumer(Generic[K, V]):
                 rebalance, or an exception is being handled, that is only logged.
         """
         check_time_left("timeout", timeout)
-        if self._closed:
-            return
         self._on_closing()
+        with closing("the consumer", logs=AFTER_ANY_EXCEPTION):
+            close = partial(self._close, timeout)
+            await self._closes.run(close, self._cluster.options.request_timeout, limit=timeout)
+
+    async def _close(self, timeout: float | None) -> None:
         self._lifecycle.is_closed = True
         clients.retire(self._stats)
-        self._closer = current_caller()
-        try:
-            if self._running is None:
-                await self._opening.close()
-            else:
-                self._cluster.metadata.unlisten(self._on_metadata)
-                await self._running.close(timeout)
-        finally:
-            self._closer = None
-            self._closing_ended.set()
-
-    async def _close_with_client(self, caller: Caller) -> None:
-        """Close, or wait for another caller that is closing, and still needs the connections.
-
-        ``caller`` closes the client, perhaps from a callback that this consumer's closing runs.
-        """
-        is_in_hook = self._closer is caller and bool(self._hooks.revoked or self._hooks.lost)
-        if not self._closed:
-            await self.close()
-        elif not is_in_hook:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(within_deadline(2 * SHORT_WAIT)):
-                    await self._closing_ended.wait()
+        if self._running is None:
+            await self._opening.close()
+        else:
+            self._cluster.metadata.unlisten(self._on_metadata)
+            await self._running.close(timeout)
 
     # -- partitions
 

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Generic
 
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.ending import AFTER_ANY_EXCEPTION, closing, within_deadline
+from pegel.cluster.ending import within_deadline
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.patience import SHORT_WAIT
@@ -178,12 +178,11 @@ class RunningConsumer(Generic[K, V]):
         self._choice.end()
         self.fetcher.close()
         if self.group is not None:
-            with closing("the consumer", logs=AFTER_ANY_EXCEPTION):
-                self.is_leaving = True
-                try:
-                    await self._leave(self.group, timeout)
-                finally:
-                    self.is_leaving = False
+            self.is_leaving = True
+            try:
+                await self._leave(self.group, timeout)
+            finally:
+                self.is_leaving = False
 
     async def _leave(self, group: GroupSession | StandaloneGroup, timeout: float | None) -> None:
         lifecycle = self._lifecycle

@@ -57,7 +57,7 @@ from pegel.producer.checks import (
     record_size,
     record_sizes,
 )
-from pegel.producer.closing import OWN_CLOSE_WAIT, close_sender
+from pegel.producer.closing import close_sender
 from pegel.producer.columns import Columns
 from pegel.producer.lookups import Lookups
 from pegel.producer.record_chunk import RecordChunk
@@ -119,7 +119,7 @@ class Producer(Generic[K, V]):
         self._loop_runs = self._loop.is_running
         self._appender = RecordAppender(cluster, self._sender, int(options.batch_bytes))
         self._closed = False
-        self._closes = OverlappingCloses("the producer")
+        self._closes = OverlappingCloses("the producer", has_writes=True, has_callbacks=False)
         # Takes the last records from the synchronous client's other threads.
         self._finish_arriving: Callable[[], Awaitable[None]] | None = None
         self._is_done = False  # closed, and not because of an exception
@@ -682,11 +682,9 @@ class Producer(Generic[K, V]):
         """
         check_time_left("timeout", timeout)
         with closing("the producer", timeout):
-            if self._closes.is_running:
-                await self._closes.wait(self._sender.longest_wait + OWN_CLOSE_WAIT)
-            elif not self._closed:
-                with self._closes.first():
-                    await self._close(with_client=False)
+            if self._closes.has_begun or not self._closed:  # otherwise its client closes it
+                close = partial(self._close, with_client=False)
+                await self._closes.run(close, self._sender.longest_wait)
 
     async def _close_with_client(self) -> None:
         """Close a producer that may have been forgotten, or that another task is closing."""

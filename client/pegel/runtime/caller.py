@@ -13,8 +13,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from functools import partial
-from typing import Any, cast
+from typing import Any, TypeVar, cast
 
+T = TypeVar("T")
 Caller = threading.Thread | asyncio.Task[object] | None
 
 # The thread that called the synchronous client.
@@ -42,17 +43,26 @@ def acting_for(caller: Caller, task: asyncio.Task[Any]) -> Iterator[None]:
 
 
 @contextmanager
+def setting(variable: ContextVar[T], value: T) -> Iterator[None]:
+    """Set a context variable within the block, and in the tasks that the block starts."""
+    token = variable.set(value)
+    try:
+        yield
+    finally:
+        with suppress(ValueError):  # the garbage collector closes a task in another context
+            variable.reset(token)
+
+
+@contextmanager
 def running_callback() -> Iterator[None]:
     """Mark a block that runs the user's callbacks; see ``is_in_callback``."""
     runs = threading.Event()
     runs.set()
-    token = _callback_runs.set(runs)
     try:
-        yield
+        with setting(_callback_runs, runs):
+            yield
     finally:
         runs.clear()
-        with suppress(ValueError):  # the garbage collector closes a task in another context
-            _callback_runs.reset(token)
 
 
 def is_in_callback() -> bool:

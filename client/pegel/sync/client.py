@@ -82,9 +82,9 @@ class Client:
 
         Waits for buffered records and commits, as ``Producer.close`` and ``Consumer.close`` do.
         Members leave their groups. Each lock that this client still holds passes to the next
-        waiter. A consumer that another thread or task is closing gets up to 10 seconds to finish.
-        If the client itself is already being closed, this call waits for that, and raises the same
-        failure; in a rebalance callback or a worker's handler or hook, it returns at once.
+        waiter. If another thread or task is already closing the client, this call waits for that,
+        and raises the same failure; in a rebalance callback or a worker's handler or hook, it
+        returns at once.
 
         Args:
             timeout: seconds for all of that, except for the time that ``on_revoked`` takes.

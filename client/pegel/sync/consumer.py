@@ -84,7 +84,8 @@ class Consumer(ABC, Generic[K, V]):
         """Stop reading; a group member commits what has been processed and leaves its group.
 
         The record or batch currently being processed is not committed. ``on_revoked`` runs inside
-        this call, for as long as it needs.
+        this call, for as long as it needs. If another thread or task has already called ``close``,
+        this call waits for that one, and raises the same failure.
 
         Args:
             timeout: seconds to wait for the coordinator; a commit that fails is then only logged.

@@ -19,8 +19,9 @@ from pegel.addons.queues.lock_keeper import AcquiredJob
 from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
 from pegel.addons.queues.supply import JobSupply
 from pegel.cluster.ending import AFTER_ANY_EXCEPTION, closing, leave_block
+from pegel.cluster.overlapping_closes import OverlappingCloses
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError
-from pegel.runtime.timeouts import end_tasks, retrieve
+from pegel.runtime.timeouts import retrieve
 
 _log = logging.getLogger("pegel.consumer")
 
@@ -59,13 +60,14 @@ class Queue:
         self._event_loop: asyncio.AbstractEventLoop | None = None  # None: it was never used
         self._is_reading = False
         self._stopped = False
-        self._closing: asyncio.Task[None] | None = None
+        self._closes = OverlappingCloses("the queue", has_writes=False, has_callbacks=False)
+        self._closing: asyncio.Task[None] | None = None  # after ``_on_dropped``
 
     def __del__(self) -> None:
         """Close the queue, or its tasks would keep its jobs locked until the process exits."""
-        if self._event_loop is not None and self._closing is None and not self._supply.is_foreign:
+        if self._event_loop and not self._closes.has_begun and not self._supply.is_foreign:
             with suppress(RuntimeError):  # the event loop is closed
-                self._event_loop.call_soon_threadsafe(self._start_closing, _NOT_CLOSED)
+                self._event_loop.call_soon_threadsafe(self._on_dropped)
 
     async def __aenter__(self) -> Queue:
         return self
@@ -91,7 +93,7 @@ class Queue:
 
     async def _next_job(self, loop: Loop) -> Job:
         """As ``__anext__``, for this loop."""
-        if self._closing is not None:
+        if self._closes.has_begun:
             raise ClosedError("the queue is closed")
         if self._is_reading:
             raise ConcurrentReadError(
@@ -197,33 +199,17 @@ class Queue:
             await self._close(if_unseen=_NOT_CLOSED)
 
     async def _close(self, *, error: BaseException | None = None, if_unseen: str = "") -> None:
-        """Only the first caller's cancellation interrupts closing, and no other caller gets it."""
-        is_first = self._closing is None
-        task = self._start_closing(if_unseen, error)
-        if task.done():
-            return
-        try:
-            await asyncio.wait([task])
-        except asyncio.CancelledError:
-            if is_first:
-                await end_tasks([task])
-            raise
-        if not task.cancelled():
-            task.result()
-        elif is_first:
-            raise PegelError("other code has cancelled the task that closes this queue")
+        await self._closes.run(partial(self._end, if_unseen, error), self._supply.timeout)
 
-    def _start_closing(
-        self, if_unseen: str, error: BaseException | None = None
-    ) -> asyncio.Task[None]:
-        if self._closing is None:
-            ending = self._end(self._doubt(if_unseen), error, is_stopped=self._stopped)
-            self._stopped = True  # a loop that waits for jobs ends
-            self._closing = asyncio.create_task(ending, name="close a queue")
-            self._closing.add_done_callback(retrieve)
-        return self._closing
+    def _on_dropped(self) -> None:
+        self._closing = asyncio.create_task(
+            self._close(if_unseen=_NOT_CLOSED), name="close a queue"
+        )
+        self._closing.add_done_callback(retrieve)
 
-    async def _end(self, doubt: str, error: BaseException | None, *, is_stopped: bool) -> None:
+    async def _end(self, if_unseen: str, error: BaseException | None) -> None:
+        doubt = self._doubt(if_unseen)
+        is_stopped, self._stopped = self._stopped, True  # a loop that waits for jobs ends
         last = self._current
         was_lost = last is not None and last.is_lost
         try:

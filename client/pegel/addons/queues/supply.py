@@ -290,6 +290,11 @@ class JobSupply:
 
     # -- the end
 
+    @property
+    def timeout(self) -> float:
+        """Seconds for which closing waits until brokers confirm the last jobs."""
+        return self._cluster.options.request_timeout
+
     async def close(self, *, is_stopped: bool) -> int:
         """Give back all jobs that are not settled, and leave the group.
 
@@ -299,7 +304,7 @@ class JobSupply:
         expected = self._confirmed() + self._unconfirmed()
         wait = ClosingWait(
             current_ending(),
-            self._cluster.options.request_timeout,
+            self.timeout,
             progress=self._confirmed,
             is_counted_on=lambda: not is_stopped,
             describe=lambda: f"the brokers of group {self._member.group!r}",
