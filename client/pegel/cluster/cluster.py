@@ -14,7 +14,13 @@ from pegel.cluster.network.connection import NEVER_LATE
 from pegel.cluster.network.hedge import ask_hedged
 from pegel.cluster.network.pool import CONTROL, ConnectionPool, Endpoint
 from pegel.config import ClientOptions
-from pegel.errors import PegelError, RequestTimeoutError, is_better_reason, is_shut_out
+from pegel.errors import (
+    EncryptionError,
+    PegelError,
+    RequestTimeoutError,
+    is_better_reason,
+    is_shut_out,
+)
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
@@ -82,6 +88,7 @@ class Cluster:
         shut_out = 0  # rounds in which every broker closed the connection at the first request
         while True:
             shut = True
+            untrusted: EncryptionError | None = None
             endpoints = self.metadata.endpoints(purpose)
             if last is not None:
                 endpoints.sort(key=lambda endpoint: endpoint == last)
@@ -112,6 +119,8 @@ class Cluster:
                     shut = False
                     if request.api_key in NEVER_LATE:
                         self.pool.withdraw(endpoint.node_id, purpose)
+                except EncryptionError as error:  # only this address may be wrong
+                    untrusted = untrusted or error
                 except PegelError as error:
                     if not error.retriable:
                         raise
@@ -122,6 +131,8 @@ class Cluster:
                     if self.metadata.outage is not None:
                         self.metadata.outage.on_success(self.clock.monotonic())
                     return response
+            if untrusted is not None:
+                raise untrusted
             shut_out = shut_out + 1 if shut else 0
             left = deadline - self.clock.monotonic()
             if left <= 0 or (last_error is not None and self.metadata.stays_out(shut_out)):

@@ -269,7 +269,10 @@ class Metadata:
         if isinstance(self.trouble, ConnectionFailedError) and self.trouble._attempts:
             attempts = self.trouble._attempts
         else:
-            why = "" if self.trouble is None else f": {self.trouble}"
+            # While one address is silent, the errors of the others have not been raised yet.
+            failures = filter(None, map(self._pool.failure, self._bootstrap))
+            reason = self.trouble or next((failure.reason for failure in failures), None)
+            why = "" if reason is None else f": {reason}"
             attempts = f"tried {self._addresses()}{why}"
         within = span(max(waited, 0))
         return ConnectionFailedError(f"no broker answered within {within}; {attempts}")

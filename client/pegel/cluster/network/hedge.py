@@ -12,6 +12,7 @@ from pegel.cluster.network.pool import Endpoint
 from pegel.errors import (
     AuthenticationError,
     ConnectionFailedError,
+    EncryptionError,
     PegelError,
     UnsupportedVersionError,
     is_shut_out,
@@ -34,12 +35,14 @@ async def ask_hedged(
 
     Raises:
         ConnectionFailedError: no broker responds. AuthenticationError: as soon as one returns it.
+        EncryptionError: for one address, and no other has responded; it may be a wrong one.
         UnsupportedVersionError: all of them are too old or too new.
     """
     left = deque(candidates)
     running: dict[asyncio.Task[T], Endpoint] = {}  # in the order of asking
     failed: dict[Endpoint, bool] = {}  # and whether a retry may succeed
     last_error: BaseException | None = None
+    untrusted: EncryptionError | None = None
     shut_out = too_old = True
     try:
         while True:
@@ -47,6 +50,8 @@ async def ask_hedged(
                 endpoint = left.popleft()
                 running[asyncio.create_task(ask(endpoint))] = endpoint
             elif not running:
+                if untrusted is not None:
+                    raise untrusted
                 if too_old and last_error is not None:
                     raise last_error
                 tried = ", ".join(str(e) for e in candidates[:5])
@@ -65,7 +70,9 @@ async def ask_hedged(
                 error = cancelled_request() if task.cancelled() else task.exception()
                 if error is None:
                     return task.result()
-                if isinstance(error, AuthenticationError):
+                if isinstance(error, EncryptionError):
+                    untrusted = untrusted or error
+                elif isinstance(error, AuthenticationError):
                     raise error  # all brokers have the same users, so the others would agree
                 failed[endpoint] = not isinstance(error, PegelError) or error.retriable
                 last_error = error

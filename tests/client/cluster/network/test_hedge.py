@@ -9,7 +9,7 @@ import pytest
 
 from pegel.cluster.network.hedge import ask_hedged
 from pegel.cluster.network.pool import Endpoint
-from pegel.errors import ClosedError, ConnectionFailedError
+from pegel.errors import ClosedError, ConnectionFailedError, EncryptionError
 
 
 def test_an_abandoned_request_may_fail_silently() -> None:
@@ -64,3 +64,22 @@ async def test_it_fails_once_all_brokers_have_failed() -> None:
     async with asyncio.timeout(120):
         with pytest.raises(ConnectionFailedError, match="no broker answers"):
             await ask_hedged([Endpoint(1, "a", 1), Endpoint(2, "b", 2)], ask)
+
+
+@pytest.mark.parametrize("wrong", [1, 2])
+@pytest.mark.parametrize("responds", [True, False])
+async def test_a_wrong_certificate_counts_only_if_nobody_responds(wrong, responds) -> None:
+    async def ask(endpoint: Endpoint) -> int:
+        if endpoint.node_id == wrong:
+            raise EncryptionError("the certificate is not accepted")
+        await asyncio.sleep(0.4)
+        if not responds:
+            raise ConnectionFailedError("refused")
+        return endpoint.node_id
+
+    asking = ask_hedged([Endpoint(1, "a", 1), Endpoint(2, "b", 2)], ask)
+    if responds:
+        assert await asking == 3 - wrong
+    else:
+        with pytest.raises(EncryptionError):
+            await asking
