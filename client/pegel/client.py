@@ -29,11 +29,11 @@ from pegel.addons.queues.worker import StopEvent
 from pegel.admin.admin import Admin
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.ending import closing, current_ending, leave_block, raise_first
+from pegel.cluster.ending import closing, current_ending, ending_as, leave_block, raise_first
 from pegel.cluster.keep_alive import HeartbeatRunner, HeartbeatTasks, HeartbeatThread
 from pegel.cluster.outage import Outage
 from pegel.cluster.overlapping_closes import OverlappingCloses
-from pegel.cluster.patience import Cause
+from pegel.cluster.patience import SHORT_WAIT, Cause, Ending
 from pegel.config import (
     DEFAULT_ASSIGNORS,
     DEFAULT_MAX_RECORDS,
@@ -64,6 +64,7 @@ from pegel.producer.serializers import Serializer, Serializers
 from pegel.runtime import Clock, Network
 from pegel.runtime.arguments import check_number
 from pegel.runtime.clock import RealClock
+from pegel.runtime.integers import as_int
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
 from pegel.security.credentials import Credentials
@@ -149,6 +150,9 @@ class AsyncClient:
         self.state: State = self._locks.state
 
     def __del__(self) -> None:
+        self._warn_if_open()
+
+    def _warn_if_open(self) -> None:
         cluster = getattr(self, "_cluster", None)
         if cluster is None or self._closed or not cluster.pool.in_use:
             return
@@ -156,7 +160,7 @@ class AsyncClient:
             f"a client of {','.join(f'{h}:{p}' for h, p in self._bootstrap)} was not closed: "
             "use `with`, or close()",
             ResourceWarning,
-            stacklevel=2,
+            stacklevel=3,
             source=self,
         )
 
@@ -189,11 +193,20 @@ class AsyncClient:
                 commit is logged while any exception is being handled.
             TypeError, ValueError: an invalid ``timeout``.
         """
-        if timeout is not None:
+        if (timeout := as_int(timeout)) is not None:
             check_number("timeout", timeout)
         with closing("the client", timeout, logs=[Cause.INTERRUPTED]):
             for_records = max((one._sender.longest_wait for one in self._producers), default=0.0)
             await self._closes.run(self._close, for_records + self._cluster.options.request_timeout)
+
+    async def _close_dropped(self) -> None:
+        """Deliver the records of a synchronous client that the program has dropped, and close."""
+        await unclosed.deliver_all(self._cluster)
+        # A program may take a lock for as long as it runs, and keep no reference to it.
+        while self._locks.are_held:  # noqa: ASYNC110  # only a lost lock ends this
+            await asyncio.sleep(SHORT_WAIT)
+        with ending_as(Ending(Cause.INTERRUPTED)):  # nobody is there to raise an error to
+            await self.close()
 
     async def _close(self) -> None:
         self._closed = True
@@ -294,6 +307,7 @@ class AsyncClient:
             timeout=timeout,
         )
 
+    # Without ``tuple[()]``, pyright infers unknown keys and values from the default interceptors.
     def producer(
         self,
         *,
@@ -310,7 +324,7 @@ class AsyncClient:
         transaction_timeout: float = 60.0,
         key_serializer: Serializer[K] | None = None,
         value_serializer: Serializer[V] | None = None,
-        interceptors: Sequence[ProducerInterceptor[K, V]] = (),
+        interceptors: Sequence[ProducerInterceptor[K, V]] | tuple[()] = (),
         max_in_flight: int = 5,
         request_bytes: int = 4 * 1024 * 1024,
     ) -> Producer[K, V]:
@@ -332,7 +346,7 @@ class AsyncClient:
             compression_level=compression_level,
             linger_ms=linger_ms,
             batch_bytes=batch_bytes,
-            buffer_bytes=max(buffer_bytes, batch_bytes),
+            buffer_bytes=max(as_int(buffer_bytes), as_int(batch_bytes)),
             delivery_timeout=delivery_timeout,
             max_in_flight=max_in_flight,
             request_bytes=request_bytes,
@@ -375,7 +389,7 @@ class AsyncClient:
         rack: str = "",
         key_deserializer: Callable[[bytes], K] | None = None,
         value_deserializer: Callable[[bytes], V] | None = None,
-        interceptors: Sequence[ConsumerInterceptor[K, V]] = (),
+        interceptors: Sequence[ConsumerInterceptor[K, V]] | tuple[()] = (),
         min_bytes: int = 1,
         fetch_bytes: int = 16 * 1024 * 1024,
     ) -> Consumer[K, V]:
@@ -495,7 +509,11 @@ class AsyncClient:
         """
         self._check_open()
         return self._queues.open(
-            topics, group, prefetch=prefetch, attempts=attempts, dead_letters=dead_letters
+            topics,
+            group,
+            prefetch=as_int(prefetch),
+            attempts=as_int(attempts),
+            dead_letters=dead_letters,
         )
 
     async def work(
@@ -576,7 +594,7 @@ class AsyncClient:
                 raised; 0 means no waiting. By default there is no limit.
         """
         self._check_open()
-        return self._locks.lock(name, ttl=ttl, timeout=timeout)
+        return self._locks.lock(name, ttl=as_int(ttl), timeout=as_int(timeout))
 
     def election(
         self,
@@ -594,7 +612,7 @@ class AsyncClient:
             ttl, timeout: as for ``lock``.
         """
         self._check_open()
-        return self._locks.election(name, me=me, ttl=ttl, timeout=timeout)
+        return self._locks.election(name, me=me, ttl=as_int(ttl), timeout=as_int(timeout))
 
     def _member_heartbeats(self) -> HeartbeatRunner:
         if self._heartbeat_runner is None:

@@ -12,6 +12,7 @@ from typing import Literal, get_args
 from pegel.errors import PegelError
 from pegel.protocol.record_batch import Codec
 from pegel.runtime.arguments import check_number, check_text
+from pegel.runtime.integers import convert_fields
 from pegel.runtime.parsing.ack_modes import parse_acks
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.security.credentials import Credentials
@@ -103,6 +104,7 @@ class ClientOptions:
     on_outage: Callable[[PegelError | None], object] | None = None
 
     def __post_init__(self) -> None:
+        convert_fields(self)
         _check_texts(self, "client_id")
         if self.credentials is not None and not isinstance(self.credentials, Credentials):
             raise TypeError(
@@ -202,6 +204,7 @@ class ProducerOptions:
     transaction_timeout: float = 60.0
 
     def __post_init__(self) -> None:
+        convert_fields(self)
         if self.acks not in (0, 1, -1, "all"):
             object.__setattr__(self, "acks", parse_acks(self.acks))
         self._check_transactions()
@@ -340,6 +343,7 @@ class ConsumerOptions:
     max_poll_interval: float = 300.0
 
     def __post_init__(self) -> None:
+        convert_fields(self)
         _check_texts(self, "group", "instance_id", "rack")
         _check_times(
             self, "max_wait", "session_timeout", "max_poll_interval", most=_REQUEST_SECONDS_MAX

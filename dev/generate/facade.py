@@ -141,7 +141,7 @@ BODIES = {
             # Nothing but this client runs on the portal's loop: no thread for heartbeats.
             chosen = replace(options or ClientOptions(), heartbeat_thread=False)
             inner = AsyncClient(bootstrap, credentials=credentials, tls=tls, options=chosen)
-            self._portal = Portal()
+            self._portal = Portal(inner)
             self._inner = inner
             self.admin = Admin(self._portal, inner.admin)
             self.state = State(self._portal, inner.state)
@@ -150,7 +150,7 @@ BODIES = {
         def close(self, timeout: float | None = None) -> None:
             DOC
             if timeout is not None:  # here too, because the thread ends even after an error
-                check_number("timeout", timeout)
+                check_number("timeout", as_int(timeout))
             if self._portal.foreign:
                 return
             self._portal.call_last(self._inner.close(timeout))
@@ -375,6 +375,8 @@ UNWRAPPED = {
     "consumer": "None if consumer is None else consumer._inner",
     "lock": "None if lock is None else lock._inner",
 }
+# The types of arguments that may run the caller's code when they are read.
+_COLLECTION = re.compile(r"\b(Iterable|Sequence|Mapping)\[|^Offsets\b")
 # Programs may check with ``isinstance`` whether something is a ``pegel.Consumer``.
 ONCE_ASYNC = {"Consumer", "Producer"}
 # These have synchronous classes of their own, which are returned instead.
@@ -428,14 +430,17 @@ def _constants(facade: Facade) -> str:
 
 def _arguments(function: ast.FunctionDef | ast.AsyncFunctionDef) -> str:
     args = function.args
-    parts = [_value(a.arg) for a in args.args[1:]]
+    parts = [_value(a) for a in args.args[1:]]
     if args.vararg is not None:
         parts.append(f"*{args.vararg.arg}")
-    parts += [f"{a.arg}={_value(a.arg)}" for a in args.kwonlyargs]
+    parts += [f"{a.arg}={_value(a)}" for a in args.kwonlyargs]
     return ", ".join(parts)
 
 
-def _value(name: str) -> str:
+def _value(argument: ast.arg) -> str:
+    name = argument.arg
+    if argument.annotation and _COLLECTION.search(ast.unparse(argument.annotation)):
+        return f"collected({name})"
     if name.startswith("on_"):
         return f"self._portal.hook({name})"
     return UNWRAPPED.get(name, name)
@@ -468,6 +473,9 @@ def _method(facade: Facade, function: ast.FunctionDef | ast.AsyncFunctionDef) ->
         head += f'\n        """{doc}"""'
     is_property = any(ast.unparse(d) == "property" for d in function.decorator_list)
     call = f"self._inner.{name}({_arguments(function)})"
+    if facade.name == "Producer" and name.startswith("send_many"):  # may serialize as it reads
+        head += "\n        values, keys = self._inner._read_columns(topic, values, keys)"
+        call = re.sub(r"collected\((values|keys)\)", r"\1", call)
     if is_property:
         body = f"return self._portal.run(lambda: self._inner.{name})"
         return f"    @property\n    {head}\n        {body}"
@@ -534,6 +542,7 @@ def generate(facade: Facade) -> str:
             _imports(facade),
             f"from pegel.{module} import {inner}{alias}",
             "from pegel.runtime.arguments import created_by",
+            "from pegel.sync.iterables import collected",
             "from pegel.sync.portal import Caller, Portal",
             facade.extra_imports,
             "",

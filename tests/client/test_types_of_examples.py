@@ -20,6 +20,18 @@ _TASK = (
     "async def task(client: pegel.AsyncClient, reader: pegel.AsyncConsumer) -> None:\n"
 )
 
+_DEFAULT_TYPES = """
+from typing import assert_type
+import pegel
+
+client, other = pegel.Client(), pegel.AsyncClient()
+assert_type(client.producer(), pegel.Producer[bytes, bytes])
+assert_type(client.producer(value_serializer=pegel.to_json), pegel.Producer[bytes, object])
+assert_type(client.consumer("t", key_deserializer=bytes.decode), pegel.Consumer[str, bytes])
+assert_type(other.producer(), pegel.AsyncProducer[bytes, bytes])
+assert_type(other.consumer("t"), pegel.AsyncConsumer[bytes, bytes])
+"""
+
 
 def _whole(code: str) -> str:
     """A complete module for the type checker."""
@@ -42,6 +54,7 @@ def examples(tmp_path_factory: pytest.TempPathFactory) -> Path:
                 name = own[1]
             (folder / name).write_text(_whole(dedent(code)))
     assert len(list(folder.iterdir())) > 35
+    (folder / "default_types.py").write_text(_DEFAULT_TYPES)
     return folder
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import inspect
 from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, Concatenate, ParamSpec, TypeVar, cast
 
@@ -20,6 +21,7 @@ from pegel.errors import (
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
+from pegel.runtime.integers import taking_ints
 
 M = TypeVar("M", bound=Message)
 P = ParamSpec("P")
@@ -75,6 +77,12 @@ def _is_change(request: Message) -> bool:
 
 class AdminBase:
     """What the mixins of ``Admin`` need."""
+
+    def __init_subclass__(cls) -> None:
+        """Let every admin call take NumPy's integers, and the like, wherever it takes an int."""
+        for name, method in list(vars(cls).items()):
+            if inspect.iscoroutinefunction(method) and not name.startswith("_"):
+                setattr(cls, name, taking_ints(method))
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster

@@ -44,6 +44,7 @@ from pegel.errors import (
 from pegel.metrics import clients
 from pegel.runtime.arguments import check_time_left, created_by
 from pegel.runtime.deprecation import deprecated_plumbing
+from pegel.runtime.integers import as_int
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
 from pegel.types import (
@@ -172,6 +173,7 @@ class Consumer(Generic[K, V]):
             PegelError: what has been processed could not be committed. If the reason is a
                 rebalance, or an exception is being handled, that is only logged.
         """
+        timeout = as_int(timeout)
         check_time_left("timeout", timeout)
         self._on_closing()
         with closing("the consumer", logs=AFTER_ANY_EXCEPTION):
@@ -215,6 +217,7 @@ class Consumer(Generic[K, V]):
             RequestTimeoutError: the rebalance was not complete within ``timeout`` seconds.
             GroupError, PegelError: the rebalance cannot complete.
         """
+        timeout = as_int(timeout)
         ends = _deadline(timeout)
         running = await self._started(timeout)
         if isinstance(running.group, GroupSession):
@@ -279,7 +282,9 @@ class Consumer(Generic[K, V]):
             PegelError: as ``next_batch``. ValueError: ``max_records`` is not 1 or more.
         """
         if max_records is not None and (type(max_records) is not int or max_records < 1):
-            raise ValueError(f"max_records must be 1 or more, not {max_records!r}")
+            max_records = as_int(max_records)
+            if type(max_records) is not int or max_records < 1:
+                raise ValueError(f"max_records must be 1 or more, not {max_records!r}")
         ends = _deadline(timeout)
         poller = await self._poller(BY_HAND, timeout)
         return [] if poller is None else await poller.next_batches(ends, max_records)
@@ -385,7 +390,7 @@ class Consumer(Generic[K, V]):
         Raises:
             ValueError: the timestamp is negative, or appears to be in seconds.
         """
-        await self._seek_to_time(to_milliseconds(timestamp), partitions)
+        await self._seek_to_time(to_milliseconds(as_int(timestamp)), partitions)
 
     async def position(self, partition: TopicPartition | tuple[str, int]) -> int:
         """Offset of the next record that will be returned."""
@@ -432,7 +437,7 @@ class Consumer(Generic[K, V]):
         A partition without such a record gets its end offset. For ``timestamp``, see
         ``seek_to_time``.
         """
-        return await self._offsets_at(to_milliseconds(timestamp))
+        return await self._offsets_at(to_milliseconds(as_int(timestamp)))
 
     # -- choosing what to read
 
@@ -505,7 +510,7 @@ class Consumer(Generic[K, V]):
         return await self._started(timeout)
 
     async def _start(self, timeout: float | None) -> None:
-        metadata, choice = self._cluster.metadata, self._choice
+        metadata, choice, timeout = self._cluster.metadata, self._choice, as_int(timeout)
         wait = self._lifecycle.timeout(timeout)
         ends = asyncio.get_running_loop().time() + wait
         partitions = await choice.find_partitions(wait)
@@ -720,4 +725,4 @@ class Consumer(Generic[K, V]):
 
 
 def _deadline(timeout: float | None) -> float | None:
-    return None if timeout is None else asyncio.get_running_loop().time() + timeout
+    return None if timeout is None else asyncio.get_running_loop().time() + as_int(timeout)

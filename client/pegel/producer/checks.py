@@ -16,6 +16,7 @@ from pegel.config import MAX_BATCH_BYTES
 from pegel.errors import RecordTooLargeError
 from pegel.producer.batch import RECORD_OVERHEAD
 from pegel.producer.headers import HEADER_OVERHEAD, usual_size
+from pegel.runtime.integers import as_int
 from pegel.runtime.parsing.times import LIKE_SECONDS
 from pegel.runtime.plurals import no_partition
 from pegel.types import Headers, check_partition_number
@@ -71,14 +72,20 @@ def _headers_size(headers: Headers) -> int:
     return size
 
 
-def check_timestamps(timestamps: Sequence[int]) -> None:
+def check_timestamps(timestamps: Sequence[int]) -> Sequence[int]:
+    """Return the timestamps, each as an ``int``. Raises TypeError or ValueError."""
     if set(map(type, timestamps)) != {int}:
-        kinds = ", ".join(sorted({type(t).__name__ for t in timestamps}))
-        raise TypeError(f"a timestamp must be an int, milliseconds since the epoch, not {kinds}")
+        timestamps = list(map(as_int, timestamps))
+        if set(map(type, timestamps)) != {int}:
+            kinds = ", ".join(sorted({type(t).__name__ for t in timestamps}))
+            raise TypeError(
+                f"a timestamp must be an int, milliseconds since the epoch, not {kinds}"
+            )
     if min(timestamps) < 0 or max(timestamps) >= 1 << 63:
         raise ValueError("a timestamp must be at least 0 and below 2**63 milliseconds")
     if min(timestamps) in LIKE_SECONDS:
         _tell_seconds()
+    return timestamps
 
 
 @cache

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Iterable, Sequence
 from itertools import repeat
+from typing import Any
 
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
@@ -16,6 +17,7 @@ from pegel.producer.interceptors import Intercepted, Interceptors, ProducerInter
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
 from pegel.producer.serializers import Serializers
+from pegel.runtime.integers import as_int
 from pegel.types import Headers, K, ProducerRecord, RecordMetadata, V
 
 
@@ -46,7 +48,7 @@ class InterceptedProducer(Producer[K, V]):
         timeout: float | None = None,
     ) -> RecordMetadata:
         sent = self.interceptors.on_send(
-            ProducerRecord(topic, value, key, partition, headers, timestamp)
+            ProducerRecord(topic, value, key, as_int(partition), headers, as_int(timestamp))
         )
         record = sent.record
         try:
@@ -77,7 +79,8 @@ class InterceptedProducer(Producer[K, V]):
         on_delivery: OnDelivery | None = None,
     ) -> Delivery:
         sent = self.interceptors.on_send(
-            ProducerRecord(topic, value, key, partition, headers, timestamp), on_delivery
+            ProducerRecord(topic, value, key, as_int(partition), headers, as_int(timestamp)),
+            on_delivery,
         )
         record = sent.record
         try:
@@ -133,6 +136,12 @@ class InterceptedProducer(Producer[K, V]):
             delivery.extend(part)
         return delivery
 
+    def _read_columns(
+        self, topic: str, values: Iterable[V | None], keys: Iterable[K | None] | None
+    ) -> tuple[Sequence[Any], Sequence[Any] | None]:
+        """Serialize nothing yet, because interceptors see the program's own values."""
+        return self.serializers.read_unchanged(topic, values, keys)
+
     def _intercept(
         self,
         topic: str,
@@ -143,14 +152,13 @@ class InterceptedProducer(Producer[K, V]):
         timestamps: Iterable[int] | int | None,
     ) -> list[Intercepted[K, V]]:
         """Make records of the columns, and show them to the interceptors."""
-        values = as_column(given_values)
-        keys = None if given_keys is None else as_column(given_keys)
+        values, keys = self._read_columns(topic, given_values, given_keys)
         headers = None if headers is None else as_column(headers)
         times: Sequence[int] | int | None
         if timestamps is None or isinstance(timestamps, int):
             times = timestamps
         else:
-            times = as_column(timestamps)
+            times = list(map(as_int, as_column(timestamps)))
         check_columns(values, keys, headers, times)
         columns = zip(
             values,
@@ -173,7 +181,7 @@ class InterceptedProducer(Producer[K, V]):
             await self._find_serializers(topic, values, keys, timeout)
         chunk.fill(
             *self.serializers.columns(topic, values, keys),
-            [record.partition for record in records],
+            [None if record.partition is None else as_int(record.partition) for record in records],
             [record.headers or () for record in records],
             [record.timestamp for record in records],
         )

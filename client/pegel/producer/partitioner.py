@@ -13,6 +13,8 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 from zlib import crc32
 
+from pegel.runtime.integers import as_int
+
 if TYPE_CHECKING:  # an ``int`` for Python; compiled, it is a machine word
     from mypy_extensions import i64
 
@@ -90,6 +92,9 @@ class KeyPartitioner:
         chosen = self._choose(key, partitions)
         if chosen is None or (type(chosen) is int and 0 <= chosen < partitions):
             return chosen
+        number = as_int(chosen)
+        if type(number) is int and 0 <= number < partitions:
+            return number
         raise ValueError(
             f"the partitioner chose {chosen!r} for the key {key!r:.100}, which is not one of "
             f"{partitions} partitions, counted from 0"

@@ -62,11 +62,12 @@ from pegel.producer.columns import Columns
 from pegel.producer.lookups import Lookups
 from pegel.producer.record_chunk import RecordChunk
 from pegel.producer.sender import Sender
-from pegel.producer.serializers import Serializers
+from pegel.producer.serializers import Serialized, Serializers
 from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
 from pegel.runtime.arguments import check_time_left, created_by
 from pegel.runtime.deprecation import deprecated, deprecated_plumbing
+from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
 
@@ -172,7 +173,9 @@ class Producer(Generic[K, V]):
             TypeError, ValueError: a value that no record can contain.
         """
         self._check_loop()
-        ends = None if timeout is None else self._loop.time() + timeout
+        ends = None if timeout is None else self._loop.time() + (timeout := as_int(timeout))
+        if partition is not None or timestamp is not None:
+            partition, timestamp = as_int(partition), as_int(timestamp)
         if self.serializers.depend_on_topics:
             await self._find_serializers(topic, (value,), (key,), timeout)
         data: Any = value
@@ -254,6 +257,8 @@ class Producer(Generic[K, V]):
             delivery = reservations.put(topic, data, key_data, partition, headers, on_delivery)
             if delivery is not None:
                 return delivery
+        if partition is not None or timestamp is not None:
+            partition, timestamp = as_int(partition), as_int(timestamp)
         size = record_size(data, key_data, headers, timestamp)
         record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
         place = self._put_now(record, size)
@@ -344,14 +349,14 @@ class Producer(Generic[K, V]):
             as ``send``; if some of the records were acknowledged, a note on the error says how
                 many. ValueError: columns of different lengths.
         """
-        ends = None if timeout is None else self._loop.time() + timeout
+        ends = None if timeout is None else self._loop.time() + (timeout := as_int(timeout))
         delivery = await self._put_many(
             topic,
             values,
             keys,
-            partition=partition,
+            partition=as_int(partition),
             headers=headers,
-            timestamps=timestamps,
+            timestamps=as_int(timestamps),
             timeout=timeout,
         )
         if ends is None:
@@ -380,9 +385,9 @@ class Producer(Generic[K, V]):
             topic,
             values,
             keys,
-            partition=partition,
+            partition=as_int(partition),
             headers=headers,
-            timestamps=timestamps,
+            timestamps=as_int(timestamps),
             timeout=None,
         )
 
@@ -397,16 +402,7 @@ class Producer(Generic[K, V]):
         timeout: float | None,
     ) -> ManyDelivery:
         self._check_loop()
-        values: Sequence[Any]
-        keys: Sequence[Any] | None
-        # A generator may change what it has yielded, so that is serialized at once.
-        is_serialized = not self.serializers.depend_on_topics and not (
-            isinstance(given_values, list | tuple) and isinstance(given_keys, list | tuple | None)
-        )
-        if is_serialized:
-            given_values, given_keys = self.serializers.columns(topic, given_values, given_keys)
-        values = as_column(given_values)
-        keys = None if given_keys is None else as_column(given_keys)
+        values, keys = self._read_columns(topic, given_values, given_keys)
         if self.serializers.depend_on_topics:
             await self._find_serializers(topic, values, keys or (), timeout)
         delivery = ManyDelivery()
@@ -423,7 +419,7 @@ class Producer(Generic[K, V]):
         else:
             timestamps = as_column(timestamps)
         check_columns(values, keys, headers, timestamps)
-        converts = self._converts and not is_serialized
+        converts = self._converts and not isinstance(values, Serialized)
         check = partial(self._checked, topic, values, keys, headers, timestamps, converts=converts)
         few = await check() if len(values) <= AT_ONCE else None
         async with self._turn(
@@ -451,6 +447,12 @@ class Producer(Generic[K, V]):
                 raise
         return delivery
 
+    def _read_columns(
+        self, topic: str, values: Iterable[V | None], keys: Iterable[K | None] | None
+    ) -> tuple[Sequence[Any], Sequence[Any] | None]:
+        """See ``Serializers.read``. The synchronous client calls this first, in its caller."""
+        return self.serializers.read(topic, values, keys)
+
     async def _checked(
         self,
         topic: str,
@@ -466,6 +468,7 @@ class Producer(Generic[K, V]):
         sizes = array("q")
         data: list[bytes | None] = []
         key_data: list[bytes | None] = []
+        times: list[int] = []
         for start in range(0, len(values), AT_ONCE):
             some = await pause_before(start)
             some_values, some_keys = values[some], None if keys is None else keys[some]
@@ -479,8 +482,8 @@ class Producer(Generic[K, V]):
                 record_sizes(some_values, some_keys, None if headers is None else headers[some])
             )
             if not isinstance(timestamps, int):
-                check_timestamps(timestamps[some])
-        return Columns(data or values, key_data or keys, headers, timestamps, sizes)
+                times += check_timestamps(timestamps[some])
+        return Columns(data or values, key_data or keys, headers, times or timestamps, sizes)
 
     @asynccontextmanager
     async def _turn(
@@ -645,7 +648,7 @@ class Producer(Generic[K, V]):
                 ``delivery_timeout`` of each record limits the wait).
         """
         self._check_loop()
-        losses = self._sender.losses
+        losses, timeout = self._sender.losses, as_int(timeout)
         with losses.flushing():
             try:
                 async with asyncio.timeout(timeout):
@@ -680,6 +683,7 @@ class Producer(Generic[K, V]):
         Raises:
             PegelError: as ``flush``. If another exception is propagating, this one is only logged.
         """
+        timeout = as_int(timeout)
         check_time_left("timeout", timeout)
         with closing("the producer", timeout):
             if self._closes.has_begun or not self._closed:  # otherwise its client closes it

@@ -133,8 +133,8 @@ class RecordChunk:
         if any(headers):
             self.headers = list(map(frozen, headers))
         if any(time is not None for time in timestamps):
-            self.timestamps = [self.timestamp if time is None else time for time in timestamps]
-            check_timestamps(self.timestamps)
+            times = [self.timestamp if time is None else time for time in timestamps]
+            self.timestamps = list(check_timestamps(times))
         self.sizes = record_sizes(self.values, self.keys or None, headers if self.headers else None)
 
     def close(self) -> None:

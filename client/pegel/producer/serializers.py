@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import logging
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Generic, Literal, TypeVar
 
+from pegel.producer.checks import as_column
 from pegel.runtime.threads import in_thread
 from pegel.types import K, V
+
+_log = logging.getLogger("pegel.producer")
 
 T = TypeVar("T")
 Field = Literal["key", "value"]
@@ -32,6 +36,10 @@ Serializer = Callable[[T], bytes] | TopicSerializer[T]
 _Function = Callable[[Any], bytes] | None
 # Functions are cached for at most this many topics, since names come from users and may be wrong.
 _TOPICS_MAX = 10_000
+
+
+class Serialized(list[Any]):
+    """The values of a call whose values and keys have been converted to bytes."""
 
 
 class _ForTopic:
@@ -69,6 +77,7 @@ class Serializers(Generic[K, V]):
         self._key, self._value = key, value
         self._by_topic: dict[str, tuple[_Function, _Function]] = {}
         self._to_find: dict[str, list[_ForTopic]] = {}
+        self._warned_of: set[tuple[str, str]] = set()
         self.are_needed = key is not None or value is not None
         self.depend_on_topics = any(isinstance(each, TopicSerializer) for each in (key, value))
 
@@ -117,6 +126,45 @@ class Serializers(Generic[K, V]):
                 error.add_note(f"while serializing a record for {topic}")
                 raise
 
+    def read(
+        self, topic: str, values: Iterable[V | None], keys: Iterable[K | None] | None
+    ) -> tuple[Sequence[Any], Sequence[Any] | None]:
+        """Run the caller's iterables to their ends, in the calling thread, and return lists.
+
+        A generator may change what it has yielded, so its items are serialized at once if that
+        cannot block. The values are ``Serialized`` then.
+        """
+        if isinstance(values, list | tuple) and isinstance(keys, list | tuple | None):
+            return values, keys
+        if self.depend_on_topics or not self.are_needed:
+            return self.read_unchanged(topic, values, keys)
+        self._warn_of_single(topic, values, keys)
+        values, keys = self.columns(topic, values, keys)
+        return Serialized(as_column(values)), None if keys is None else as_column(keys)
+
+    def read_unchanged(
+        self, topic: str, values: Iterable[V | None], keys: Iterable[K | None] | None
+    ) -> tuple[Sequence[Any], Sequence[Any] | None]:
+        """Like ``read``, but serialize nothing."""
+        columns = as_column(values), None if keys is None else as_column(keys)
+        self._warn_of_single(topic, values, keys)
+        return columns
+
+    def _warn_of_single(self, topic: str, values: object, keys: object) -> None:
+        """Warn once if one value or key seems to stand where a list belongs.
+
+        Without a serializer, its parts are refused. With one, the program may mean them.
+        """
+        for what, column, serializer in (("value", values, self._value), ("key", keys, self._key)):
+            parts = _parts_of_single(column)
+            if serializer is not None and parts and (what, parts) not in self._warned_of:
+                self._warned_of.add((what, parts))
+                _log.warning(
+                    "%s: send_many got a %s as its %ss, and takes each of its %s for a %s; give a "
+                    "list with one %s for each record",
+                    *(topic, type(column).__name__, what, parts, what, what),
+                )
+
     def columns(
         self,
         topic: str,
@@ -132,6 +180,18 @@ class Serializers(Generic[K, V]):
             _column(topic, "value", values, of_value, first),
             keys if keys is None else _column(topic, "key", keys, of_key, first),
         )
+
+
+def _parts_of_single(column: object) -> str:
+    """Name what a loop over ``column`` yields, unless that is likely to be records."""
+    if isinstance(column, str):
+        return "letters"
+    if isinstance(column, bytes | bytearray | memoryview):
+        return "bytes"
+    if isinstance(column, Mapping):
+        return "keys"
+    is_table = hasattr(type(column), "columns") and hasattr(type(column), "shape")  # as of pandas
+    return "columns" if is_table else ""
 
 
 def _function(serializer: Serializer[Any] | None, topic: str, field: Field) -> _Function:

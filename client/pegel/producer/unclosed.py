@@ -10,7 +10,7 @@ import threading
 import warnings
 import weakref
 from collections.abc import Callable
-from concurrent.futures import CancelledError
+from concurrent.futures import CancelledError, Future
 from contextlib import ExitStack, suppress
 from functools import cache, partial
 from typing import TYPE_CHECKING
@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 # Seconds without any acknowledgement after which the end of the process gives up. It does not wait
 # for the delivery timeout, because a forgotten producer often outlives its cluster.
 EXIT_TIMEOUT = 30.0
+# Seconds between two checks whether an event loop that flushes at exit still runs.
+_LOOK_AGAIN = 0.5
 # Finalizers of multiprocessing with a lower priority run later; its own have -100 and more.
 _AFTER_OTHERS = -1000
 # A child tries this often to start the thread that flushes for its other threads.
@@ -112,6 +114,19 @@ async def close_dropped(cluster: Cluster) -> None:
     raise_first(await asyncio.gather(*map(close, dropped), return_exceptions=True))
 
 
+async def deliver_all(cluster: Cluster) -> None:
+    """Wait for the records of a client that the program has dropped, and log those that fail.
+
+    The producers stay open meanwhile, so that the end of the process waits for them as for others.
+    """
+
+    async def deliver(sender: Sender) -> None:
+        await flush_all(sender)
+        log_losses(sender, "its client was dropped")
+
+    await asyncio.gather(*(deliver(one) for one in list(_open) if one.belongs_to(cluster)))
+
+
 def _report(sender: Sender) -> None:
     """Log what a producer loses because its event loop has ended."""
     if sender in _reported:
@@ -172,13 +187,19 @@ def flush_or_report() -> None:
     """Flush producers that have their own thread (the synchronous client); report what is lost."""
     producers = _of_this_process()
     loops = {loop for sender, loop in producers if loop.is_running() and sender.left()}
-    flushing = {asyncio.run_coroutine_threadsafe(flush_open(), loop) for loop in loops}
-    # The limit matters only if an event loop is blocked, or stops.
+    # The limit matters only if an event loop is blocked.
     limit = max((sender.longest_wait for sender, _ in producers), default=0.0) + SHORT_WAIT
+    flushing: dict[Future[None], asyncio.AbstractEventLoop] = {}
     try:
-        for done in flushing:
-            with suppress(TimeoutError, CancelledError):
-                done.result(min(limit, threading.TIMEOUT_MAX))
+        for loop in loops:
+            with suppress(RuntimeError):  # a dropped client has just finished
+                flushing[asyncio.run_coroutine_threadsafe(flush_open(), loop)] = loop
+        for done, loop in flushing.items():
+            waited = 0.0
+            while waited < limit and loop.is_running() and not done.done():
+                with suppress(TimeoutError, CancelledError):
+                    done.result(_LOOK_AGAIN)
+                waited += _LOOK_AGAIN
     finally:  # also after Ctrl-C
         for sender, _ in producers:
             _report(sender)

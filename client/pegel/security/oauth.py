@@ -65,11 +65,14 @@ class ClientCredentials:
             except PegelError as error:
                 if now >= self._ends_at:
                     raise
-                _log.warning("keeping the previous token: %s", error)
-                return self._token
-            self._token = token
-            self._renew_at, self._ends_at = now + lifetime * _RENEW_SHARE, now + lifetime
-            return token
+                token, trouble = self._token, str(error)
+            else:
+                self._token = token
+                self._renew_at, self._ends_at = now + lifetime * _RENEW_SHARE, now + lifetime
+                return token
+        # Without the lock, because a logging handler may need a token to send this line.
+        _log.warning("keeping the previous token: %s", trouble)
+        return token
 
     def _ask(self) -> tuple[str, float]:
         """A new token, and its lifetime in seconds; 0 if the server does not say."""

@@ -42,6 +42,7 @@ from pegel.security.acl.rules import (
 from pegel.security.scram import (
     MIN_ITERATIONS,
 )
+from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal
 from pegel.types import CommittedOffset, TopicPartition
 
@@ -88,8 +89,8 @@ class Admin:
                 name,
                 partitions=partitions,
                 replication=replication,
-                config=config,
-                assignment=assignment,
+                config=collected(config),
+                assignment=collected(assignment),
                 validate_only=validate_only,
                 exist_ok=exist_ok,
                 timeout=timeout,
@@ -182,7 +183,7 @@ class Admin:
         """
         return self._portal.call(
             self._inner.alter_config(
-                resource, name, changes, validate_only=validate_only, timeout=timeout
+                resource, name, collected(changes), validate_only=validate_only, timeout=timeout
             )
         )
 
@@ -198,7 +199,9 @@ class Admin:
         Raises:
             PegelError: one of the brokers does not respond.
         """
-        return self._portal.call(self._inner.describe_log_dirs(brokers=brokers, timeout=timeout))
+        return self._portal.call(
+            self._inner.describe_log_dirs(brokers=collected(brokers), timeout=timeout)
+        )
 
     def elect_leaders(
         self,
@@ -217,7 +220,7 @@ class Admin:
                 that only the missing replicas have.
         """
         return self._portal.call(
-            self._inner.elect_leaders(partitions, unclean=unclean, timeout=timeout)
+            self._inner.elect_leaders(collected(partitions), unclean=unclean, timeout=timeout)
         )
 
     def events(
@@ -327,7 +330,9 @@ class Admin:
         Raises:
             BrokerError: for the first topic that fails for any other reason.
         """
-        return self._portal.call(self._inner.topic_settings(key, topics, timeout=timeout))
+        return self._portal.call(
+            self._inner.topic_settings(key, collected(topics), timeout=timeout)
+        )
 
     def eligible_leader_replicas(
         self, topic: str, *, timeout: float | None = None
@@ -390,7 +395,7 @@ class Admin:
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
-        return self._portal.call(self._inner.list_groups(states=states, timeout=timeout))
+        return self._portal.call(self._inner.list_groups(states=collected(states), timeout=timeout))
 
     def describe_group(self, group: str, *, timeout: float | None = None) -> GroupDescription:
         """State, assignor and members of a group, with the partitions of each member.
@@ -408,7 +413,7 @@ class Admin:
         Raises:
             PegelError: a group cannot be described; errors never cause an omission.
         """
-        return self._portal.call(self._inner.describe_groups(groups, timeout=timeout))
+        return self._portal.call(self._inner.describe_groups(collected(groups), timeout=timeout))
 
     def group_activity(
         self, group: str, topics: Sequence[str] = (), *, timeout: float | None = None
@@ -421,7 +426,9 @@ class Admin:
             UnsupportedFeatureError: only Pegel's brokers report this. GroupNotFoundError,
                 PegelError.
         """
-        return self._portal.call(self._inner.group_activity(group, topics, timeout=timeout))
+        return self._portal.call(
+            self._inner.group_activity(group, collected(topics), timeout=timeout)
+        )
 
     def delete_group(self, group: str, *, timeout: float | None = None) -> None:
         """Delete a group that has no members, and its offsets.
@@ -442,7 +449,9 @@ class Admin:
 
         In a share group, these are its start offsets: everything before them is done.
         """
-        return self._portal.call(self._inner.group_offsets(group, partitions, timeout=timeout))
+        return self._portal.call(
+            self._inner.group_offsets(group, collected(partitions), timeout=timeout)
+        )
 
     def alter_group_offsets(
         self,
@@ -457,7 +466,9 @@ class Admin:
         Raises:
             GroupNotEmptyError: stop the group's members first. PegelError.
         """
-        return self._portal.call(self._inner.alter_group_offsets(group, offsets, timeout=timeout))
+        return self._portal.call(
+            self._inner.alter_group_offsets(group, collected(offsets), timeout=timeout)
+        )
 
     def delete_group_offsets(
         self,
@@ -475,7 +486,7 @@ class Admin:
             GroupNotFoundError, GroupNotEmptyError, PegelError.
         """
         return self._portal.call(
-            self._inner.delete_group_offsets(group, partitions, timeout=timeout)
+            self._inner.delete_group_offsets(group, collected(partitions), timeout=timeout)
         )
 
     def group_lag(
@@ -552,7 +563,7 @@ class Admin:
         """
         return self._portal.call(
             self._inner.set_quota(
-                limits, user=user, client_id=client_id, address=address, timeout=timeout
+                collected(limits), user=user, client_id=client_id, address=address, timeout=timeout
             )
         )
 
@@ -580,7 +591,9 @@ class Admin:
         """
         return self._portal.call(
             self._inner.alter_reassignments(
-                targets, allow_replication_change=allow_replication_change, timeout=timeout
+                collected(targets),
+                allow_replication_change=allow_replication_change,
+                timeout=timeout,
             )
         )
 
@@ -608,7 +621,7 @@ class Admin:
             TopicNotFoundError, BrokerError: for the first partition that has no result.
             ValueError: a time is in microseconds or nanoseconds.
         """
-        return self._portal.call(self._inner.list_offsets(times, timeout=timeout))
+        return self._portal.call(self._inner.list_offsets(collected(times), timeout=timeout))
 
     def delete_records(
         self, before: Mapping[TopicPartition, int], *, timeout: float | None = None
@@ -622,7 +635,7 @@ class Admin:
             OffsetOutOfRangeError: an offset beyond the high watermark.
             TopicNotFoundError, BrokerError: for the first partition that failed.
         """
-        return self._portal.call(self._inner.delete_records(before, timeout=timeout))
+        return self._portal.call(self._inner.delete_records(collected(before), timeout=timeout))
 
     def allow(
         self,
@@ -694,7 +707,7 @@ class Admin:
         Raises:
             BrokerError: a rule was rejected, with the reason; the others were added.
         """
-        return self._portal.call(self._inner.add_rules(rules, timeout=timeout))
+        return self._portal.call(self._inner.add_rules(collected(rules), timeout=timeout))
 
     def rules(
         self,
@@ -804,7 +817,9 @@ class Admin:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
         return self._portal.call(
-            self._inner.list_transactions(states=states, producer_ids=producer_ids, timeout=timeout)
+            self._inner.list_transactions(
+                states=collected(states), producer_ids=collected(producer_ids), timeout=timeout
+            )
         )
 
     def describe_transactions(
@@ -816,7 +831,7 @@ class Admin:
             PegelError: a transaction cannot be described; errors never cause an omission.
         """
         return self._portal.call(
-            self._inner.describe_transactions(transactional_ids, timeout=timeout)
+            self._inner.describe_transactions(collected(transactional_ids), timeout=timeout)
         )
 
     def abort_transaction(self, transactional_id: str, *, timeout: float | None = None) -> None:
@@ -838,7 +853,9 @@ class Admin:
         Raises:
             TopicNotFoundError, PegelError: for the first partition that has no result.
         """
-        return self._portal.call(self._inner.describe_producers(partitions, timeout=timeout))
+        return self._portal.call(
+            self._inner.describe_producers(collected(partitions), timeout=timeout)
+        )
 
     def held_back(
         self,
@@ -853,7 +870,7 @@ class Admin:
         Raises:
             UnsupportedVersionError: Apache Kafka before 3.0 does not report this. PegelError.
         """
-        return self._portal.call(self._inner.held_back(partitions, timeout=timeout))
+        return self._portal.call(self._inner.held_back(collected(partitions), timeout=timeout))
 
     def abort_hanging(self, held: HeldBack, *, timeout: float | None = None) -> bool:
         """End, in one partition, a transaction that no coordinator will end.
@@ -876,7 +893,7 @@ class Admin:
         Raises:
             BrokerError: one of the users does not exist.
         """
-        return self._portal.call(self._inner.describe_users(users, timeout=timeout))
+        return self._portal.call(self._inner.describe_users(collected(users), timeout=timeout))
 
     def set_user(
         self,
@@ -899,7 +916,11 @@ class Admin:
         """
         return self._portal.call(
             self._inner.set_user(
-                name, password, mechanisms=mechanisms, iterations=iterations, timeout=timeout
+                name,
+                password,
+                mechanisms=collected(mechanisms),
+                iterations=iterations,
+                timeout=timeout,
             )
         )
 

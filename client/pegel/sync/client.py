@@ -31,11 +31,13 @@ from pegel.consumer.interceptors import ConsumerInterceptor
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer
 from pegel.runtime.arguments import check_number
+from pegel.runtime.integers import as_int
 from pegel.runtime.sigterm import SIGTERM
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls
 from pegel.sync.admin import Admin
 from pegel.sync.consumer import Consumer
+from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal
 from pegel.sync.producer import Producer
 from pegel.types import Headers, K, RecordMetadata, SendResult, TopicPartition, V
@@ -58,7 +60,7 @@ class Client:
         # Nothing but this client runs on the portal's loop: no thread for heartbeats.
         chosen = replace(options or ClientOptions(), heartbeat_thread=False)
         inner = AsyncClient(bootstrap, credentials=credentials, tls=tls, options=chosen)
-        self._portal = Portal()
+        self._portal = Portal(inner)
         self._inner = inner
         self.admin = Admin(self._portal, inner.admin)
         self.state = State(self._portal, inner.state)
@@ -96,7 +98,7 @@ class Client:
             TypeError, ValueError: an invalid ``timeout``.
         """
         if timeout is not None:  # here too, because the thread ends even after an error
-            check_number("timeout", timeout)
+            check_number("timeout", as_int(timeout))
         if self._portal.foreign:
             return
         self._portal.call_last(self._inner.close(timeout))
@@ -117,7 +119,7 @@ class Client:
                 name,
                 partitions=partitions,
                 replication=replication,
-                config=config,
+                config=collected(config),
                 exist_ok=exist_ok,
                 timeout=timeout,
             )
@@ -166,11 +168,11 @@ class Client:
         return self._portal.call(
             self._inner.send_many(
                 topic,
-                values,
-                keys=keys,
+                collected(values),
+                keys=collected(keys),
                 partition=partition,
-                headers=headers,
-                timestamps=timestamps,
+                headers=collected(headers),
+                timestamps=collected(timestamps),
                 timeout=timeout,
             )
         )
@@ -191,7 +193,7 @@ class Client:
         transaction_timeout: float = 60.0,
         key_serializer: Serializer[K] | None = None,
         value_serializer: Serializer[V] | None = None,
-        interceptors: Sequence[ProducerInterceptor[K, V]] = (),
+        interceptors: Sequence[ProducerInterceptor[K, V]] | tuple[()] = (),
         max_in_flight: int = 5,
         request_bytes: int = 4 * 1024 * 1024,
     ) -> Producer[K, V]:
@@ -222,7 +224,7 @@ class Client:
                 transaction_timeout=transaction_timeout,
                 key_serializer=key_serializer,
                 value_serializer=value_serializer,
-                interceptors=interceptors,
+                interceptors=collected(interceptors),
                 max_in_flight=max_in_flight,
                 request_bytes=request_bytes,
             ),
@@ -252,7 +254,7 @@ class Client:
         rack: str = "",
         key_deserializer: Callable[[bytes], K] | None = None,
         value_deserializer: Callable[[bytes], V] | None = None,
-        interceptors: Sequence[ConsumerInterceptor[K, V]] = (),
+        interceptors: Sequence[ConsumerInterceptor[K, V]] | tuple[()] = (),
         min_bytes: int = 1,
         fetch_bytes: int = 16 * 1024 * 1024,
     ) -> Consumer[K, V]:
@@ -289,12 +291,12 @@ class Client:
                 self._inner.consumer,
                 *topics,
                 group=group,
-                partitions=partitions,
+                partitions=collected(partitions),
                 offset_reset=offset_reset,
                 commit=commit,
                 isolation=isolation,
                 group_protocol=group_protocol,
-                assignors=assignors,
+                assignors=collected(assignors),
                 instance_id=instance_id,
                 on_assigned=self._portal.hook(on_assigned),
                 on_revoked=self._portal.hook(on_revoked),
@@ -309,7 +311,7 @@ class Client:
                 rack=rack,
                 key_deserializer=key_deserializer,
                 value_deserializer=value_deserializer,
-                interceptors=interceptors,
+                interceptors=collected(interceptors),
                 min_bytes=min_bytes,
                 fetch_bytes=fetch_bytes,
             ),
@@ -409,7 +411,7 @@ class Client:
         with SIGTERM.watched():
             return self._portal.call(
                 self._inner.work(
-                    topics,
+                    collected(topics),
                     handler,
                     group=group,
                     concurrency=concurrency,

@@ -13,6 +13,7 @@ from pegel.consumer.consumer import Consumer as AsyncConsumer
 from pegel.consumer.reading.cursor import Reader
 from pegel.runtime.arguments import created_by
 from pegel.sync.forgotten import ConsumerWatch
+from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal
 from pegel.sync.reentry import held_check, reentry_error
 from pegel.types import (
@@ -217,7 +218,7 @@ class Consumer(ABC, Generic[K, V]):
                 again whatever was read since the last commit.
             ValueError: no group, or ``commit="none"``. PegelError: not committed.
         """
-        return self._portal.call(self._inner.commit(offsets, timeout=timeout))
+        return self._portal.call(self._inner.commit(collected(offsets), timeout=timeout))
 
     def committed(
         self, *partitions: TopicPartition | tuple[str, int], timeout: float | None = None
@@ -284,7 +285,7 @@ class Consumer(ABC, Generic[K, V]):
         records, its position is known only after a broker has responded, and that does not produce
         a batch.
         """
-        return self._portal.run(self._inner.reached, ends)
+        return self._portal.run(self._inner.reached, collected(ends))
 
     def beginning_offsets(self) -> dict[TopicPartition, int]:
         """Offset of the first record in each assigned partition."""
@@ -335,7 +336,7 @@ class Consumer(ABC, Generic[K, V]):
         Raises:
             ValueError: the partitions of this consumer are assigned by a group.
         """
-        return self._portal.run(self._inner.assign, partitions)
+        return self._portal.run(self._inner.assign, collected(partitions))
 
 
 Consumer.register(AsyncConsumer)

@@ -1,13 +1,9 @@
-"""Runs a synchronous client's event loop in a thread, and passes calls to it."""
+"""Passes calls to the event loop of a synchronous client, and waits for them."""
 
 from __future__ import annotations
 
-import _thread
 import asyncio
-import logging
-import os
 import threading
-import weakref
 from abc import ABC, abstractmethod
 from collections.abc import (
     AsyncGenerator,
@@ -20,27 +16,24 @@ from contextlib import suppress
 from contextvars import ContextVar, copy_context
 from functools import partial
 from queue import Empty, SimpleQueue
-from types import BuiltinFunctionType
 from typing import Any, Generic, TypeVar
 
-import uvloop
-
+from pegel.client import AsyncClient
 from pegel.cluster.ending import callers_ending, current_ending
 from pegel.cluster.network.pool import forked
 from pegel.consumer.group.hooks import Hook
 from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.producer import unclosed
 from pegel.runtime.caller import calling_thread, running_callback
+from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import refuse
+from pegel.sync.loop_thread import LoopThread
 from pegel.sync.reentry import SharedLocks
 from pegel.types import TopicPartition
 
 T = TypeVar("T")
 
-_log = logging.getLogger("pegel.client")
-
-_STOP_TIMEOUT = 5.0
 # Seconds after which a call that waits checks whether the client's thread is still there.
 _LOOK_AGAIN = 1.0
 _CLOSED_MEANWHILE = "the client was closed meanwhile"
@@ -48,17 +41,6 @@ _CLOSED_MEANWHILE = "the client was closed meanwhile"
 _Inbox = SimpleQueue[Callable[[], None] | None]
 # The inbox of the thread that waits for the current task.
 _callers_inbox: ContextVar[_Inbox | None] = ContextVar("callers_inbox", default=None)
-
-_portals: weakref.WeakSet[Portal] = weakref.WeakSet()
-
-
-def _end_threads() -> None:
-    """End the threads at exit, because uvloop crashes if it wakes after the interpreter ends."""
-    for portal in list(_portals):
-        portal.end_thread()
-
-
-unclosed.exit_clean_ups.append(_end_threads)
 
 
 class ClientClosedError(ClosedError):
@@ -132,51 +114,28 @@ class _Call(Generic[T]):
 class Portal(Caller):
     """Runs coroutines of the asynchronous client, and waits for them from any other thread.
 
-    Attributes:
-        has_thread: false once ``end_thread`` has ended the thread.
+    All synchronous objects of a client refer to its portal. Once the program has dropped them all,
+    ``client`` is closed.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, client: AsyncClient | None = None) -> None:
         """Raises RuntimeError if the program has no real threads."""
-        # As a greenlet, the event loop would never let another one run.
-        if not isinstance(_thread.get_ident, BuiltinFunctionType):
-            raise RuntimeError(
-                "pegel.Client needs a real thread, but gevent or eventlet has replaced threads: "
-                "use workers with threads or processes, such as `gunicorn -k gthread`"
-            )
-        self.has_thread = True
         self.locks = SharedLocks()
         self._closing_threads: set[threading.Thread] = set()
-        self._may_stop = threading.Lock()  # is never released
-        self._loop = uvloop.new_event_loop()
-        self._closed = False
-        # Not ``Thread.is_alive``: if a signal handler raises during that call, Python before 3.13
-        # takes the thread for ended from then on.
-        self._is_serving = True
-        self._process = os.getpid()
-        self._thread = threading.Thread(target=self._work, name="pegel-client", daemon=True)
-        self._thread.start()
-        _portals.add(self)
-
-    def _work(self) -> None:
-        asyncio.set_event_loop(self._loop)
-        try:
-            while True:
-                try:
-                    self._loop.run_forever()
-                except (KeyboardInterrupt, SystemExit):  # others would wait for ever
-                    _log.exception(
-                        "a callback tried to exit the client's thread; the thread keeps running"
-                    )
-                else:
-                    return
-        finally:
-            self._is_serving = False
+        self._runner = LoopThread()
+        self._loop = self._runner.loop
+        if client is not None:
+            self._runner.release_with(self, client)
 
     @property
     def foreign(self) -> bool:
         """Whether this is a forked child process: the thread exists only in the parent."""
-        return self._process != os.getpid()
+        return self._runner.foreign
+
+    @property
+    def has_thread(self) -> bool:
+        """False once the process is exiting: the main thread then runs the event loop itself."""
+        return self._runner.has_thread
 
     def call(self, work: Coroutine[Any, Any, T]) -> T:
         """Return the result of ``work``, or raise its error. An interrupt (Ctrl-C) cancels it.
@@ -193,7 +152,7 @@ class Portal(Caller):
         context = copy_context()
         context.run(calling_thread.set, threading.current_thread())
         context.run(callers_ending.set, current_ending())
-        if not self.has_thread and threading.current_thread() is threading.main_thread():
+        if not self._runner.has_thread and threading.current_thread() is threading.main_thread():
             try:
                 return context.run(self._loop.run_until_complete, work)
             finally:
@@ -229,7 +188,7 @@ class Portal(Caller):
     def call_last(self, closing: Coroutine[Any, Any, None]) -> None:
         """Close the client with ``closing``, unless it is closed already, and stop the thread."""
         caller = threading.current_thread()
-        if self._closed or caller in self._closing_threads:
+        if self._runner.is_closed or caller in self._closing_threads:
             closing.close()  # a signal handler must not cut short the call that it has interrupted
             return
         try:  # after these errors, the thread has to go on, for a later ``close``
@@ -243,7 +202,7 @@ class Portal(Caller):
             self.call_closing(closing)
         finally:  # the thread serves the callers until the last one has its outcome
             self._closing_threads.discard(caller)
-            if not self._closing_threads and self._may_stop.acquire(blocking=False):
+            if not self._closing_threads:
                 self.stop()
 
     def _wait(self, inbox: _Inbox) -> Callable[[], None] | None:
@@ -256,9 +215,11 @@ class Portal(Caller):
                 pass
             if not is_served:
                 raise (
-                    forked(self._process) if self.foreign else ClientClosedError(_CLOSED_MEANWHILE)
+                    forked(self._runner.process)
+                    if self.foreign
+                    else ClientClosedError(_CLOSED_MEANWHILE)
                 )
-            is_served = self._is_serving and not self.foreign
+            is_served = self._runner.is_serving and not self.foreign
 
     def take(
         self, ask: Callable[[], Coroutine[Any, Any, T]], give_back: Callable[[T], Awaitable[object]]
@@ -280,16 +241,16 @@ class Portal(Caller):
         try:
             return self.call(work())
         except BaseException:
-            if not (self.foreign or self._closed):  # after ``work`` has ended or was cancelled
+            if not (
+                self.foreign or self._runner.is_closed
+            ):  # after ``work`` has ended or was cancelled
                 asyncio.run_coroutine_threadsafe(undo(), self._loop)
             raise
 
     @property
     def is_here(self) -> bool:
         """Whether this is the event loop's thread, which must not wait for itself."""
-        if self.has_thread:
-            return threading.current_thread() is self._thread
-        return threading.current_thread() is threading.main_thread() and self._loop.is_running()
+        return self._runner.is_here
 
     def check(self, *, waits: bool = True) -> None:
         """Raise the error of ``call`` if nothing can be called.
@@ -297,15 +258,15 @@ class Portal(Caller):
         Args:
             waits: the caller is going to wait for the event loop.
         """
-        if self.foreign:  # nobody would answer
-            raise forked(self._process)
-        if self._closed:
+        if self._runner.foreign:  # nobody would answer
+            raise forked(self._runner.process)
+        if self._runner.is_closed:
             raise ClientClosedError("the client is closed")
         if waits:
             self._refuse_own_thread()
 
     def _refuse_own_thread(self) -> None:
-        if self.is_here:
+        if self._runner.is_here:
             raise RuntimeError(
                 "called from a callback in the client's own thread, which it would block: use "
                 "send_soon there, and leave other calls to another thread"
@@ -328,7 +289,7 @@ class Portal(Caller):
                     return
                 yield item
         finally:
-            if not self._closed:
+            if not self._runner.is_closed:
                 self.call(close())
 
     def soon(self, function: Callable[[], None]) -> None:
@@ -336,7 +297,7 @@ class Portal(Caller):
         try:
             self._loop.call_soon_threadsafe(function)
         except RuntimeError:  # the loop is closed
-            if not self._closed:
+            if not self._runner.is_closed:
                 raise
 
     def hook(self, function: Hook | None) -> Hook | None:
@@ -363,7 +324,7 @@ class Portal(Caller):
     async def _in_calling_thread(self, function: Callable[[], T]) -> T:
         """Run ``function`` in the thread that waits for this task; it may call this client."""
         inbox = _callers_inbox.get()
-        if inbox is None:  # after ``end_thread``, the caller runs the event loop itself
+        if inbox is None:  # at exit, the caller runs the event loop itself
             return function()
         outcome: asyncio.Future[T] = self._loop.create_future()
 
@@ -380,20 +341,8 @@ class Portal(Caller):
         inbox.put(run)
         return await outcome
 
-    def end_thread(self) -> None:
-        """When the process exits: from now on, the main thread runs the event loop itself.
-
-        Functions that were registered with ``atexit`` before this module was imported still use
-        the client, such as ``logging.shutdown``.
-        """
-        if self._closed or self.foreign:
-            return
-        self._loop.call_soon_threadsafe(self._loop.stop)
-        self._thread.join(_STOP_TIMEOUT)
-        self.has_thread = self._thread.is_alive()
-
     def finish_sends(self) -> None:
-        """Send the buffered records if ``end_thread`` has ended the thread that would do so."""
+        """Send the buffered records at exit, when the thread that would do so has ended."""
         if self.has_thread or threading.current_thread() is not threading.main_thread():
             return
         if not self._loop.is_running():
@@ -401,36 +350,13 @@ class Portal(Caller):
             unclosed.flush_or_report()  # says what is left, and is not waited for again
 
     def stop(self) -> None:
-        """Stop the thread; waits at most ``_STOP_TIMEOUT`` seconds."""
-        if self._closed or self.foreign:
-            return
-        self._closed = True
-        if not self.has_thread:
-            return
-
-        async def wind_up() -> None:
-            rest = asyncio.all_tasks() - {asyncio.current_task()}
-            for task in rest:
-                task.cancel()
-            if rest:
-                await asyncio.wait(rest)
-            await self._loop.shutdown_default_executor()
-
-        done = asyncio.run_coroutine_threadsafe(wind_up(), self._loop)
-        try:
-            for _ in range(2):  # a pause of this process may use up one of the waits
-                with suppress(TimeoutError):
-                    done.result(_STOP_TIMEOUT / 2)
-                    break
-        finally:
-            self._loop.call_soon_threadsafe(self._loop.stop)
-            self._thread.join(_STOP_TIMEOUT)
-            if not self._thread.is_alive():
-                self._loop.close()
+        """Stop the thread."""
+        self._runner.stop()
 
 
 async def outcome_within(outcome: Callable[[], Awaitable[T]], timeout: float | None) -> T:
     """Wait for a record. Raises RequestTimeoutError."""
+    timeout = as_int(timeout)
     try:
         async with asyncio.timeout(timeout):
             return await outcome()

@@ -15,6 +15,7 @@ from pegel.producer.batch import (
 from pegel.producer.producer import Producer as AsyncProducer
 from pegel.runtime.arguments import created_by
 from pegel.sync.consumer import Consumer
+from pegel.sync.iterables import collected
 from pegel.sync.portal import Pending, PendingCall, Portal
 from pegel.sync.send_buffer import send_buffer
 from pegel.sync.transaction import Transaction
@@ -142,6 +143,7 @@ class Producer(ABC, Generic[K, V]):
             as ``send``; if some of the records were acknowledged, a note on the error says how
                 many. ValueError: columns of different lengths.
         """
+        values, keys = self._inner._read_columns(topic, values, keys)
         return self._portal.call_within(
             timeout,
             lambda left: self._inner.send_many(
@@ -149,8 +151,8 @@ class Producer(ABC, Generic[K, V]):
                 values,
                 keys=keys,
                 partition=partition,
-                headers=headers,
-                timestamps=timestamps,
+                headers=collected(headers),
+                timestamps=collected(timestamps),
                 timeout=left,
             ),
         )
@@ -166,14 +168,15 @@ class Producer(ABC, Generic[K, V]):
         timestamps: Iterable[int] | int | None = None,
     ) -> Pending[SendResult]:
         """Queue many records without waiting for them; the result reports the outcome."""
+        values, keys = self._inner._read_columns(topic, values, keys)
         inner = self._portal.call(
             self._inner.send_many_soon(
                 topic,
                 values,
                 keys=keys,
                 partition=partition,
-                headers=headers,
-                timestamps=timestamps,
+                headers=collected(headers),
+                timestamps=collected(timestamps),
             )
         )
         return PendingCall(self._portal.portal, inner, lambda: inner.done)

@@ -24,6 +24,7 @@ from pegel.producer.intercepted import InterceptedProducer
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
 from pegel.runtime.clock import RealClock
+from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
 from pegel.sync.open_chunks import OpenChunks
 from pegel.sync.pending_record import pending_record
@@ -145,7 +146,7 @@ class SendBuffer(Caller):
         if not self._chunks or self.foreign:
             return timeout
         self._portal.locks.refuse_reentry()
-        ends = None if timeout is None else self._now() + timeout
+        ends = None if timeout is None else self._now() + (timeout := as_int(timeout))
         with self._lock:
             last = self._chunks[-1] if self._chunks else None
             while last is not None and not last.is_taken:
@@ -214,6 +215,8 @@ class SendBuffer(Caller):
         """Add any record to the open chunk, or to a new one."""
         if self._is_held():
             raise reentry_error()
+        if partition is not None or timestamp is not None:
+            partition, timestamp = as_int(partition), as_int(timestamp)
         size = record_size(value, key, headers, timestamp)
         if partition is not None:
             check_partition_number(partition)
@@ -374,7 +377,8 @@ class InterceptedSendBuffer(SendBuffer):
         on_delivery: OnDelivery | None,
     ) -> Pending[RecordMetadata]:
         sent = self._interceptors.on_send(
-            ProducerRecord(topic, value, key, partition, headers, timestamp), on_delivery
+            ProducerRecord(topic, value, key, as_int(partition), headers, as_int(timestamp)),
+            on_delivery,
         )
         record = sent.record
         try:

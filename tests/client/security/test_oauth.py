@@ -8,6 +8,7 @@ from dev.support.identity import identity_server
 from pegel import AuthenticationError, ClientCredentials, ConnectionFailedError, OAuthBearer
 from pegel.runtime.clock import RealClock
 from pegel.runtime.web import WebError, fetch, wrong_url
+from pegel.security import oauth
 
 
 def test_a_token_is_cached_and_renewed_in_time(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -30,6 +31,21 @@ def test_a_token_is_cached_and_renewed_in_time(monkeypatch: pytest.MonkeyPatch) 
             grant()
         identity.is_away = False
         assert grant() not in (first, second)
+
+
+def test_no_lock_is_held_while_a_logging_handler_runs(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The handler may send its line to Pegel, and need a token for that."""
+    now, is_locked = [1000.0], []
+    monkeypatch.setattr(RealClock, "monotonic", lambda _clock: now[0])
+    monkeypatch.setattr(oauth._log, "warning", lambda *_: is_locked.append(grant._lock.locked()))
+    with identity_server() as identity:
+        identity.token_lifetime = 100
+        grant = ClientCredentials(identity.token_url, "billing", "s3cret")
+        grant()
+        now[0] += 99
+        identity.is_away = True
+        grant()
+    assert is_locked == [False]
 
 
 def test_errors_are_explained_without_the_secret() -> None:

@@ -154,7 +154,7 @@ def test_a_pause_of_the_process_while_the_portal_stops_is_no_error(
     monkeypatch.setattr(Future, "result", too_late_at_first)
     portal.stop()
     assert len(waits) == 2
-    assert not portal._thread.is_alive()
+    assert not portal._runner.thread.is_alive()
 
 
 def test_the_portal_does_not_wait_for_itself() -> None:

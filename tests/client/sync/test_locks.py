@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import gc
 import subprocess
 import sys
 import threading
@@ -10,6 +12,7 @@ from collections.abc import Iterator
 import pytest
 
 from dev.support.processes import PATIENT
+from dev.support.waiting import wait_until
 from pegel import Client, LockError, LockTimeoutError
 from pegel.sync.portal import Portal
 from pegel.testing import LocalCluster
@@ -144,3 +147,17 @@ def test_state(client: Client) -> None:
     assert next(settings) == {"feature/x": b"on"}
     client.state.put("feature/y", b"off")
     assert next(settings) == {"feature/x": b"on", "feature/y": b"off"}
+
+
+@pytest.mark.filterwarnings("ignore:a client of .* was not closed:ResourceWarning")
+def test_a_lock_stays_held_although_its_client_is_dropped(client: Client) -> None:
+    owner = Client(bootstrap(client))
+    runner, inner = owner._portal._runner, owner._inner
+    owner.lock("for the whole process").acquire()
+    del owner
+    gc.collect()
+    wait_until(lambda: runner._release is not None)
+    with pytest.raises(LockTimeoutError):
+        client.lock("for the whole process").acquire(0.5)
+    asyncio.run_coroutine_threadsafe(inner.close(), runner.loop).result(60)
+    runner.stop()

@@ -111,7 +111,7 @@ def test_a_call_that_comes_while_the_client_is_closed_ends(
             portal.stop()
         else:
             portal._loop.call_soon_threadsafe(portal._loop.stop)
-            portal._thread.join()
+            portal._runner.thread.join()
 
     monkeypatch.setattr(portal, "check", closed_by_another_thread_right_after)
     with pytest.raises(ClosedError):
@@ -126,6 +126,8 @@ def test_a_call_goes_on_if_python_takes_the_thread_for_ended(
     portal = Portal()
     with monkeypatch.context() as patched:
         patched.setattr(portals, "_LOOK_AGAIN", 0.001)
-        patched.setattr(portal._thread, "is_alive", lambda: False)  # as after a signal in that call
+        patched.setattr(
+            portal._runner.thread, "is_alive", lambda: False
+        )  # as after a signal in that call
         assert portal.call(asyncio.sleep(0.05, "done")) == "done"
     portal.stop()

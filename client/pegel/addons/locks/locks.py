@@ -26,6 +26,11 @@ class Locks:
         self.state = State(self._contender.requests, self._contender.watches)
         on_close.push_async_callback(self._contender.close)
 
+    @property
+    def are_held(self) -> bool:
+        """Whether the client holds a lock or leads an election, or is still giving one up."""
+        return self._contender.has_places
+
     def lock(self, name: str, *, ttl: float, timeout: float | None) -> Lock:
         """See ``AsyncClient.lock``."""
         return Lock(self._contender, _contest(Kind.LOCK, name, ttl, timeout))

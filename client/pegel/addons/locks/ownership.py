@@ -10,6 +10,7 @@ from pegel.addons.locks.places import Place
 from pegel.addons.locks.session import Session
 from pegel.errors import LockError, LockLostError
 from pegel.runtime.deprecation import deprecated_plumbing
+from pegel.runtime.integers import as_int
 
 
 @deprecated_plumbing("mark_released", "mark_set")
@@ -31,7 +32,7 @@ class Loss:
         released.
         """
         with suppress(TimeoutError):
-            async with asyncio.timeout(timeout):
+            async with asyncio.timeout(as_int(timeout)):
                 await self._decided.wait()
         return self.is_set()
 

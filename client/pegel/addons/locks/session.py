@@ -174,6 +174,10 @@ class Sessions:
         self._closing: set[asyncio.Task[None]] = set()
         self._is_closed = False
 
+    @property
+    def keep_anything(self) -> bool:
+        return any(session.kept and not session.is_over for session in self._open.values())
+
     async def get(self, ttl: float) -> Session:
         """The session with this time to live, in seconds; a new one if the last is over.
 

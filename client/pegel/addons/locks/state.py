@@ -25,6 +25,7 @@ from pegel.errors import OffsetOutOfRangeError, PegelError
 from pegel.protocol.messages.state_transaction import StateOperation, StateTransactionRequest
 from pegel.protocol.messages.watch_state import StateRange
 from pegel.protocol.shared_state import OperationKind
+from pegel.runtime.integers import as_int
 
 T = TypeVar("T")
 
@@ -175,7 +176,7 @@ class State:
                 never had that revision, as after a restore. Read the entries, and watch from then
                 on. ``follow`` does that by itself.
         """
-        async with aclosing(self._changes(prefix, from_revision)) as responses:
+        async with aclosing(self._changes(prefix, as_int(from_revision))) as responses:
             async for events in responses:
                 for event in events:
                     yield event

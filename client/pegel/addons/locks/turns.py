@@ -26,6 +26,7 @@ from pegel.protocol.messages.state_transaction import (
 from pegel.protocol.messages.watch_state import StateRange, WatchStateResponse
 from pegel.runtime.arguments import check_number
 from pegel.runtime.caller import calling_task, calling_thread
+from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import end_tasks, shielded
 
@@ -69,6 +70,11 @@ class Contender:
         self._background: set[asyncio.Task[None]] = set()
         self._last_joined_ms = 0
         self._is_closed = False
+
+    @property
+    def has_places(self) -> bool:
+        """Whether the client is in the queue of any lock or election."""
+        return self._sessions.keep_anything
 
     async def close(self) -> None:
         """Give up everything, by closing the sessions."""
@@ -126,6 +132,7 @@ class Contender:
         if timeout is None:
             timeout = contest.timeout
         else:
+            timeout = as_int(timeout)
             check_number("timeout", timeout)
         now = self._cluster.clock.monotonic
         ends = None if timeout is None else now() + timeout

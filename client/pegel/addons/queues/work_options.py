@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from random import Random
 
 from pegel.runtime.arguments import check_number, check_whole
+from pegel.runtime.integers import convert_fields, with_ints
 
 # Each pause varies by up to this fraction, so that jobs that failed together are not retried
 # together.
@@ -26,6 +27,8 @@ class WorkOptions:
     processes: int | None = None
 
     def __post_init__(self) -> None:
+        convert_fields(self)
+        object.__setattr__(self, "backoff", with_ints(self.backoff))
         for name in ("concurrency", "attempts", "prefetch"):
             check_whole(name, getattr(self, name), least=1)
         if self.processes is not None:

@@ -29,6 +29,7 @@ from pegel.protocol.messages.offset_fetch import (
     OffsetFetchResponse,
 )
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitResponse
+from pegel.runtime.integers import with_ints
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import BroadcastEvent
 from pegel.types import CommittedOffset, TopicPartition, as_partition
@@ -251,6 +252,8 @@ def next_offsets(
     for key, value in offsets.items():
         tp = as_partition(key)
         committed = value if isinstance(value, CommittedOffset) else CommittedOffset(value)
+        if type(committed.offset) is not int or type(committed.leader_epoch) is not int:
+            committed = with_ints(committed)
         offset: object = committed.offset
         if not isinstance(offset, int) or isinstance(offset, bool):
             raise TypeError(

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from pegel.consumer.reading.progress import Progress
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
+from pegel.runtime.integers import as_int, with_ints
 from pegel.types import TopicPartition
 
 
@@ -22,7 +23,8 @@ def has_reached(
 ) -> bool:
     """Whether each partition in ``ends`` is assigned, and has been read up to that offset."""
     states = subscription.states
-    return all(
-        tp in states and (not end or progress.position(states[tp]) >= end)
-        for tp, end in ends.items()
-    )
+    for tp, end in ends.items():
+        state = states.get(tp) or states.get(with_ints(tp))
+        if state is None or (end and progress.position(state) < as_int(end)):
+            return False
+    return True

@@ -16,6 +16,7 @@ from pegel.addons.locks.entries import (
 )
 from pegel.addons.locks.state import State as AsyncState
 from pegel.addons.locks.sync.ownership import Ownership
+from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal
 
 
@@ -125,9 +126,9 @@ class State:
         """
         return self._portal.call(
             self._inner.transaction(
-                expect=expect,
-                put=put,
-                delete=delete,
+                expect=collected(expect),
+                put=collected(put),
+                delete=collected(delete),
                 lock=None if lock is None else lock._inner,
                 timeout=timeout,
             )

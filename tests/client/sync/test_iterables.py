@@ -1,0 +1,107 @@
+"""The caller's iterables run in the caller's thread, and one value is not split in silence."""
+
+import sqlite3
+import threading
+from contextlib import closing
+
+import pytest
+
+import pegel
+from tests.client.producer.harness import values_in
+from tests.client.sync.served import served
+
+PRODUCERS = {
+    "plain": {},
+    "serializer": {"value_serializer": bytes},
+    "interceptor": {"interceptors": [pegel.ProducerInterceptor()]},
+}
+
+
+@pytest.fixture
+def cluster():
+    with served() as running:
+        running.add_topic("t")
+        yield running
+
+
+@pytest.fixture
+def client(cluster):
+    with pegel.Client(cluster.bootstrap) as opened:
+        yield opened
+
+
+@pytest.mark.parametrize("sender", ["client", *PRODUCERS])
+def test_each_column_may_come_from_a_database_of_this_thread(cluster, client, sender):
+    with closing(sqlite3.connect(":memory:")) as database:
+
+        def column(convert):
+            return (convert(name) for (name,) in database.execute("select 'a' union select 'b'"))
+
+        producer = client if sender == "client" else client.producer(**PRODUCERS[sender])
+        producer.send_many(
+            "t",
+            column(str.encode),
+            keys=column(str.encode),
+            headers=column(lambda name: [(name, b"")]),
+            timestamps=column(lambda _: 1_700_000_000_000),
+        )
+    assert values_in(cluster) == [b"a", b"b"]
+
+
+def test_a_generator_may_call_the_client(cluster, client):
+    offsets = (b"%d" % client.send("t", b"first").offset for _ in range(1))
+    client.producer().send_many_soon("t", offsets).result(60)
+    assert values_in(cluster) == [b"first", b"0"]
+
+
+def test_a_generator_may_change_what_it_has_yielded(cluster, client):
+    def rows():
+        row = {}
+        for row["n"] in range(2):
+            yield row
+
+    client.producer(value_serializer=pegel.to_json).send_many("t", rows())
+    assert [pegel.from_json(value) for value in values_in(cluster)] == [{"n": 0}, {"n": 1}]
+
+
+def test_other_calls_read_their_iterables_here_too(client):
+    def partitions():
+        threads.append(threading.current_thread())
+        yield ("t", 0)
+
+    threads = []
+    with client.consumer(partitions=partitions()) as consumer:
+        consumer.assign(partitions())
+        client.admin.group_offsets("g", partitions())
+    assert threads == [threading.current_thread()] * 3
+
+
+class Table:
+    """Like a DataFrame of pandas."""
+
+    columns, shape = ("user", "euros"), (1, 2)
+
+    def __iter__(self):
+        return iter(self.columns)
+
+
+@pytest.mark.parametrize(
+    ("values", "keys", "warning"),
+    [
+        ({"user": "ann"}, None, "a dict as its values, and takes each of its keys for a value"),
+        ("[3]", None, "a str as its values, and takes each of its letters"),
+        (Table(), None, "a Table as its values, and takes each of its columns"),
+        ([1, 2, 3], "bob", "a str as its keys, and takes each of its letters for a key"),
+        ({"user": "ann"}.values(), {"user": "ann"}.keys(), None),
+    ],
+)
+def test_one_value_in_place_of_a_list_is_logged_once(client, caplog, values, keys, warning):
+    producer = client.producer(key_serializer=str.encode, value_serializer=pegel.to_json)
+    for _ in range(2):
+        producer.send_many("t", values, keys=keys)
+    assert [warning in line for line in caplog.messages] == ([True] if warning else [])
+
+
+def test_a_column_without_a_serializer_is_still_refused(client):
+    with pytest.raises(TypeError, match="give a list or another iterable, not str"):
+        client.producer(value_serializer=pegel.to_json).send_many("t", [1, 2, 3], keys="bob")
