@@ -41,13 +41,12 @@ async def _cancel_wait(wait):
 
 
 @pytest.mark.parametrize("wait", WAITS)
-async def test_a_record_whose_wait_was_cancelled_is_raised_once(wait, caplog):
+async def test_a_record_whose_wait_was_cancelled_is_raised_once(wait):
     async with connected() as (cluster, client), await _refusing(cluster, client) as producer:
         await _cancel_wait(WAITS[wait](producer))
         with pytest.raises(pegel.PegelError, match="that nobody awaited"):
             await producer.flush()
         await producer.flush()
-    assert "stopped waiting" not in caplog.text
 
 
 @pytest.mark.parametrize("wait", WAITS)

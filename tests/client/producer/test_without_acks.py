@@ -3,6 +3,7 @@
 import asyncio
 import ssl
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -53,15 +54,13 @@ def test_flushed_records_arrive_through_a_link_that_is_slower_than_the_producer(
         assert list(map(int, values_in(cluster))) == list(range(200))
 
 
-async def test_a_flush_waits_until_the_records_have_left_the_host(monkeypatch):
-    unreceived = [1]
-    monkeypatch.setattr(Connection, "unreceived", lambda *_: unreceived[0])
+async def test_a_flush_waits_until_the_records_have_left_the_host():
     async with connected() as (_, client), client.producer(acks=0) as producer:
         await producer.send("t", b"in the kernel's buffer")
-        flushing = asyncio.create_task(producer.flush())
-        await asyncio.sleep(0.05)
-        assert not flushing.done()
-        unreceived[0] = 0
+        with mock.patch.object(Connection, "unreceived", return_value=1):
+            flushing = asyncio.create_task(producer.flush())
+            await asyncio.sleep(0.05)
+            assert not flushing.done()
         await flushing
 
 

@@ -37,11 +37,12 @@ def _wait_for_release(cluster, runner):
     wait_until(lambda: not cluster.brokers[1].connections, "its connections are closed")
 
 
-def test_buffered_records_are_delivered_first(cluster):
-    client, runner = _client(cluster)
-    client.send("t", b"first")
-    client.producer(linger_ms=600_000).send_soon("t", b"buffered")
-    with pytest.warns(ResourceWarning, match="not closed"):  # noqa: PT031
+def test_buffered_records_are_delivered_first():
+    with served() as cluster, pytest.warns(ResourceWarning, match="not closed"):  # noqa: PT031
+        cluster.add_topic("t")
+        client, runner = _client(cluster)
+        client.send("t", b"first")
+        client.producer(linger_ms=600_000).send_soon("t", b"buffered")
         del client
         _wait_for_release(cluster, runner)
     assert values_in(cluster) == [b"first", b"buffered"]
