@@ -51,6 +51,9 @@ class LogState:
 
     Attributes:
         ready: whether the log's directory exists. Until it does, nothing is written.
+        has_synced_id: whether ``partition.metadata`` is known to be durable. Until it is, no batch
+            is written. Otherwise a power cut could leave records without their topic's id, and a
+            later topic of the same name would take them for its own.
         awaits_gap_marker: whether the file of ``write/gaps.py`` is being written. Meanwhile, no
             batch is written and nothing is compacted.
         awaits_sync: whether some of the appended batches have yet to get a sync that they require.
@@ -97,6 +100,7 @@ class LogState:
         "epochs",
         "folder",
         "gaps",
+        "has_synced_id",
         "high_watermark",
         "is_copy",
         "is_damage_lasting",
@@ -162,6 +166,8 @@ class LogState:
         self.recovery_point = loaded.recovery_point
         self.segments = SegmentList(loaded.contents.segments, loaded.contents.snapshots)
         self.adopt(loaded.contents)
+        # The id of an empty log may be only in the page cache, if its process was killed.
+        self.has_synced_id = self.topic_id.int != 0 and self.segments.size_bytes > 0
 
     def adopt(self, contents: Contents) -> None:
         """Adopt the state that was just read from the files. No write may be in flight."""
@@ -202,7 +208,7 @@ class LogState:
     @property
     def may_write(self) -> bool:
         """Whether the log's folder is prepared for its batches."""
-        return self.ready and not self.awaits_gap_marker
+        return self.ready and self.has_synced_id and not self.awaits_gap_marker
 
     @property
     def has_gaps(self) -> bool:

@@ -34,7 +34,7 @@ from pegel_broker.log.directory.check_turns import CheckTurns
 from pegel_broker.log.directory.flush_timer import FlushTimer
 from pegel_broker.log.directory.folder_moves import FolderMoves
 from pegel_broker.log.directory.leftovers import Leftovers
-from pegel_broker.log.directory.log_directory import LogDirectory
+from pegel_broker.log.directory.log_directory import LogDirectory, WritableLog
 from pegel_broker.log.directory.save_turns import SaveTurns
 from pegel_broker.log.directory.set_aside import SetAsideFolders
 from pegel_broker.log.phases import DirectoryEntries, FileContent, Phases, replace_file
@@ -94,6 +94,8 @@ class DirectoryCheckpoints:
         self._awaited_handle: asyncio.Handle | None = None
         self._dirty_epochs: dict[LogState, None] = {}
         self._dirty_ids: dict[LogState, None] = {}
+        # The logs whose ids are being synced, each with the writer that waits for that, if any.
+        self._syncing_ids: dict[LogState, WritableLog | None] = {}
         self._files_handle: asyncio.Handle | None = None
         self._batches_in_flight = 0  # The number of groups of small files that are being written.
         self._renames: list[tuple[str, str, Callable[[bool], None]]] = []
@@ -234,8 +236,27 @@ class DirectoryCheckpoints:
 
     def mark_id(self, log: LogState) -> None:
         """Write and sync the log's ``partition.metadata`` soon, like ``mark_epochs``."""
-        self._dirty_ids[log] = None
-        self._schedule_files()
+        if log not in self._syncing_ids:
+            self._dirty_ids[log] = None
+            self._schedule_files()
+
+    def hurry_id(self, log: LogState, writer: WritableLog) -> None:
+        """Sync the log's ``partition.metadata`` now, and then let ``writer`` write its batches."""
+        if log not in self._syncing_ids:
+            self._dirty_ids.pop(log, None)
+            self._queue_id(log, None)
+        self._syncing_ids[log] = writer
+
+    def _queue_id(self, log: LogState, done: Callable[[None], None] | None) -> None:
+        def synced(_result: None) -> None:
+            log.has_synced_id = True
+            if (writer := self._syncing_ids.pop(log)) is not None and not log.deleted:
+                self.directory.enqueue(writer)
+            if done is not None:
+                done(None)
+
+        self._syncing_ids[log] = None
+        self._queue_file(log, partial(_save_topic_id, self.directory.disk, log), synced)
 
     def _schedule_files(self) -> None:
         if self._files_handle is None:
@@ -282,7 +303,7 @@ class DirectoryCheckpoints:
 
         Logs whose directory does not exist yet are skipped.
         """
-        contents: list[tuple[LogState, _WriteFile]] = []
+        contents: list[Callable[[Callable[[None], None] | None], None]] = []
         for marked in (self._dirty_epochs, self._dirty_ids):
             taken: list[LogState] = []
             for log in marked:
@@ -294,13 +315,13 @@ class DirectoryCheckpoints:
                 if log.deleted or log.offline is not None:
                     continue
                 if marked is self._dirty_ids:
-                    contents.append((log, partial(_save_topic_id, self.directory.disk, log)))
+                    contents.append(partial(self._queue_id, log))
                 elif log.epochs.dirty:
-                    contents.append((log, self._take_epochs(log)))
+                    contents.append(partial(self._queue_file, log, self._take_epochs(log)))
             for log in taken:
                 del marked[log]
-        for number, (log, write) in enumerate(contents, 1):
-            self._queue_file(log, write, done if number == len(contents) else None)
+        for number, queue in enumerate(contents, 1):
+            queue(done if number == len(contents) else None)
         return bool(contents)
 
     def _queue_file(

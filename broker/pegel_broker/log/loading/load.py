@@ -149,7 +149,8 @@ def load_log(
 def read_topic_id(disk: Disk, folder: str) -> uuid.UUID:
     """Return the topic id in ``partition.metadata``, or 0 if the file is missing or torn.
 
-    A lost id does no harm, because the controller knows it.
+    The id is synced before the first batch is written. So a log without an id is empty, unless the
+    file is damaged or an earlier release wrote the log.
     """
     data = read_if_there(disk, f"{folder}/{PARTITION_METADATA_FILE}")
     if data is not None:

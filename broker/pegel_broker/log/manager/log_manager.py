@@ -366,8 +366,7 @@ class LogManager:
             disk.open(path, create=True).close()
             mark_start(disk, log.folder, 0)
             if not disk.exists(metadata):
-                # The file is synced later, by ``mark_id``. Until then, it survives a crash of the
-                # process, but might not survive a crash of the host.
+                # The file is synced by ``mark_id``, or else before the log's first write.
                 file = disk.open(metadata, create=True)
                 file.append([data])
                 file.close()

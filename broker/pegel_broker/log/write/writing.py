@@ -148,7 +148,11 @@ class LogWriter(WritableLog):
     def take_writes(self) -> WriteBatch | None:
         """Return what has to be written now, and mark it as no longer pending."""
         pending = self._pending
-        if not pending or self._in_flight or not self._state.may_write:
+        if not pending or self._in_flight:
+            return None
+        if not self._state.may_write:
+            if self._state.ready and not self._state.has_synced_id:
+                self._checkpoints.hurry_id(self._state, self)
             return None
         size, self._pending_bytes = self._pending_bytes, 0
         self._pending = []

@@ -88,6 +88,9 @@ def open_log(
             return found
         _log.info("%s-%d belongs to a deleted topic of the same name", topic, number)
         drop_log(logs, image, found)
+    elif found.topic_id == _TORN and image.removed_topics and not is_counted_on:
+        # The log may belong to a deleted topic of the same name, and no election waits for it.
+        drop_log(logs, image, found)
     elif found.latest_epoch > highest_possible_epoch(state):
         found.fail(
             f"{found.folder} is damaged: it has batches of leader epoch {found.latest_epoch}, but "
