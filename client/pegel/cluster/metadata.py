@@ -310,7 +310,8 @@ class Metadata:
                     raise ClosedError("the client is closed")
                 raise cancelled_request()
             task.result()
-            if asked is None or all(name in asked for name in wanted):
+            # No refresh would ever ask for a topic that another caller has given up meanwhile.
+            if asked is None or all(name in asked or name not in self._wanted for name in wanted):
                 return
 
     def request_refresh(self) -> None:

@@ -365,3 +365,15 @@ async def test_only_a_link_that_stays_slow_gives_a_hung_broker_more_time(
         while delays:
             await cluster.metadata.fetch(None, timeout=60)
         assert timeouts[-1] == timeout
+
+
+async def test_a_refresh_ends_if_another_caller_gives_up_a_topic_meanwhile() -> None:
+    async with connected() as (_, cluster):
+        earlier = cluster.metadata._start()
+        cluster.metadata.want(["missing", "t"])
+        refresh = asyncio.ensure_future(cluster.metadata.refresh())
+        await asyncio.sleep(0)
+        assert not earlier.done()
+        del cluster.metadata._wanted["missing"]
+        await refresh
+        assert "t" in cluster.metadata.view.topics
