@@ -20,6 +20,9 @@ LOCK_FILE = ".lock"
 CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown"
 # Only Pegel has this file. It is empty, and exists while the checkpoints may list a deleted log.
 DELETING_FILE = ".deleting"
+# Only Pegel has these two files; see ``directory/synced_logs.py``.
+SYNCED_LOGS_FILE = "synced-logs"
+SYNC_FAILED_FILE = "sync-failed"
 LEADER_EPOCH_FILE = "leader-epoch-checkpoint"
 # Only Pegel has this file. It holds the checksum of the leader epoch file, if that file has more
 # than ``FEW_EPOCHS`` entries.

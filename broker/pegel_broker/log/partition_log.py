@@ -812,6 +812,17 @@ class PartitionLog:
         before, self.state.config = self.state.config, config
         note_gaps(self.state, self._directory, self._writer)
         self._writer.syncer.on_config_changed(before)
+        self._directory.synced_logs.consider(self.state)
+
+    def set_in_sync(self, is_in_sync: bool) -> None:
+        """Note whether the replica is in the ISR, and so has every committed record."""
+        self.state.is_in_sync = is_in_sync
+        self._writer.syncer.seek_proof()
+
+    @property
+    def has_lost_nothing(self) -> bool:
+        """Whether the log provably has all that it has confirmed since it was in the ISR."""
+        return self.state in self._directory.synced_logs
 
     def set_ready(self) -> None:
         """Note that the log's directory exists now, and write the batches appended so far."""

@@ -59,6 +59,9 @@ class LogState:
         awaits_sync: whether some of the appended batches have yet to get a sync that they require.
         awaits_late_sync: whether that is true even of batches below ``stored_offset``, because the
             log got its topic's config after those batches, as at a start.
+        is_in_sync: whether the replica is in the ISR. The replication code sets it.
+        is_listed_as_synced: whether the file of ``directory/synced_logs.py`` may list the log. If
+            so, every write is synced.
         offline: the reason why the log has failed, or None.
         damage: the first damage that was found. The log stays in use, but refuses to read the
             damaged batches and is not compacted.
@@ -104,6 +107,8 @@ class LogState:
         "high_watermark",
         "is_copy",
         "is_damage_lasting",
+        "is_in_sync",
+        "is_listed_as_synced",
         "log_end_offset",
         "log_start_offset",
         "offline",
@@ -148,6 +153,7 @@ class LogState:
         self.ready = ready
         self.awaits_gap_marker = False
         self.awaits_sync = self.awaits_late_sync = False
+        self.is_in_sync = self.is_listed_as_synced = False
         self.deleted = False
         self.offline: str | None = None
         self.truncation: Truncation | None = None

@@ -323,6 +323,7 @@ class BrokerPart:
         config, world, logs = self._config, self._context.world, self._storage.logs
         incarnation = uuid.UUID(int=world.random.getrandbits(128), version=4)
         known = past_incarnations.on_start(world.disk, self._directory.log_path, incarnation)
+        logs.on_incarnation(incarnation, known[-2] if known else None)
         host, port = self._advertised[0]
         return m.RegisterBrokerRequest(
             broker_id=config.node_id,

@@ -35,6 +35,7 @@ class Reason(StrEnum):
     MORE_ARE_NEEDED = "more are needed"
     ORDERED_UNCLEAN = "ordered unclean"
     LOG_ENDS_COMPARED = "log ends compared"
+    SYNCED_REPLICA_RETURNED = "synced replica returned"
     UNCLEAN_ALLOWED = "unclean allowed"
     REASSIGNED = "reassigned"
     REPLACED = "replaced"
@@ -49,6 +50,6 @@ class Election(StrEnum):
 
     CLEAN = "clean"  # from the ISR
     PREFERRED = "preferred"  # from the ISR, because it is the first replica
-    ELIGIBLE = "eligible"  # from the ELR
+    ELIGIBLE = "eligible"  # from the ELR, or with the records of a replica that has synced them
     UNCLEAN = "unclean"  # from neither, so it may lack committed records
     OFFLINE = "offline"  # there is no new leader

@@ -20,6 +20,7 @@ _MISSING_RIGHT = re.compile(
     re.DOTALL,
 )
 _NOT_AUTHORIZED = re.compile(r"Request .* is not authorized", re.DOTALL)
+_AWAITED_BROKER = re.compile(r"the longest log is chosen when broker (\d+) is back")
 _BARE_BROKER_ID = re.compile(r"(?:^|(?<=, ))(?=\d+ (?:was|held up) )")
 
 
@@ -61,6 +62,12 @@ def other_group_type_text(group_id: str, expected_type: str) -> str:
 def is_of_other_type(message: str | None, group_id: str, expected_type: str) -> bool:
     """Whether a broker of Pegel or Apache Kafka says that the group has another type."""
     return message == other_group_type_text(group_id, expected_type)
+
+
+def awaited_broker(detail: str) -> int | None:
+    """Return the broker that an event names as the last one to have had all records."""
+    found = _AWAITED_BROKER.match(detail)
+    return int(found[1]) if found else None
 
 
 def tells_of_lost_disk(detail: str) -> bool:

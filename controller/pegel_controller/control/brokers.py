@@ -1,6 +1,6 @@
 """Broker life cycle: register → fenced → unfenced → controlled shutdown → fenced."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from pegel.monitoring.reasons import Reason
@@ -59,6 +59,10 @@ class Session:
     ``replaceable_at`` is set if the session outlasts the broker's lease. From that time on, a new
     process with the same id may register without waiting for the ``deadline``.
 
+    ``claimed_at`` is when such a process first tried to register, since the latest heartbeat.
+
+    ``is_inherited`` is true until a session from the previous controller gets its first heartbeat.
+
     The attribute ``features`` is None until the broker has reported which features it supports.
     ``NodeStatus`` explains the attributes ``clock_ahead_ms`` and ``unreachable``.
     """
@@ -79,12 +83,14 @@ class Session:
     load: ProcessorLoad = NO_LOAD
     replaceable_at: float = float("inf")
     heard_at: float = float("inf")
+    claimed_at: float = float("inf")
+    is_inherited: bool = False
     is_extended: bool = False  # whether the deadline was extended because fencing would not help
 
     def on_heard(self, now: float) -> None:
         self.heard_at = now
-        self.connection_lost = self.is_extended = False
-        self.replaceable_at = float("inf")
+        self.connection_lost = self.is_extended = self.is_inherited = False
+        self.replaceable_at = self.claimed_at = float("inf")
 
 
 class BrokerControl:
@@ -100,6 +106,8 @@ class BrokerControl:
         # Until this time, a restarted broker is elected only if no other replica can lead. The
         # broker may have a new address, while DNS caches still have the old one.
         self.restarted: dict[int, float] = {}
+        # When each broker last returned or fell silent, or else when this controller took over.
+        self.came_or_went_at: dict[int, float] = {}
         self._gaps: dict[int, HeartbeatGaps] = {}
         self._heard_at = LONG_AGO  # the latest heartbeat of any broker
         self._slow_at = float("-inf")  # the latest evidence of a slow machine
@@ -121,6 +129,8 @@ class BrokerControl:
         self._gaps.clear()
         self._heard_at = now
         self.restarted.clear()
+        self.came_or_went_at.clear()
+        self.came_or_went_at.update(dict.fromkeys(image.brokers, now))
         self.slowness = SlowBrokers()
         self.shutdowns.take_over(image)
         self.deferred_changes.take_over(proposed)
@@ -132,6 +142,7 @@ class BrokerControl:
                 image.index,
                 replaceable_at=now + self.options.takeover_grace + recent_silence,
                 heard_at=now,
+                is_inherited=True,
             )
             for node_id, broker in sorted(image.brokers.items())
             if not broker.fenced
@@ -171,6 +182,7 @@ class BrokerControl:
                     session.on_heard(now)
                     return [], RegisterBrokerResponse(0, "", old.broker_epoch, cluster_id)
             elif session is not None and now < min(session.deadline, session.replaceable_at):
+                session.claimed_at = min(session.claimed_at, now)
                 return [], RegisterBrokerResponse(
                     ErrorCode.DUPLICATE_BROKER_REGISTRATION,
                     f"Another process still has a session as broker {request.broker_id}. After a "
@@ -178,7 +190,13 @@ class BrokerControl:
                     "node.id.",
                 )
             if not old.fenced:
-                records += self.fence(now, proposed, request.broker_id, Reason.RESTARTED)
+                reasons = {request.broker_id: Reason.RESTARTED}
+                for silent in self._silent_with(now, proposed, request.broker_id):
+                    is_claimed = self.sessions[silent].claimed_at <= now
+                    reasons[silent] = Reason.RESTARTED if is_claimed else Reason.HUNG
+                records += self._fence_together(now, proposed, reasons)
+            returned_at = now if session is None else min(now, session.claimed_at)
+            self.came_or_went_at[request.broker_id] = returned_at
             emptied = not set(old.log_dirs) <= set(request.log_dirs) or _is_old_copy(old, request)
             if emptied or _lost_data(old, request):
                 lost = proposed.without(
@@ -208,6 +226,24 @@ class BrokerControl:
         self._gaps[request.broker_id] = HeartbeatGaps(now)
         settled = levels.settle(proposed, self.supported_features(), self.controllers)
         return [*records, registered, *settled], RegisterBrokerResponse(0, "", epoch, cluster_id)
+
+    def _silent_with(self, now: float, proposed: ProposedState, restarted: int) -> list[int]:
+        """Return the brokers that may have gone down together with the ``restarted`` one.
+
+        These share an ISR with it, and this controller has heard from none of them. If one stayed
+        unfenced, it could become the only in-sync replica. Its partitions would then wait for a
+        host that may never return, although nothing was acknowledged without the restarted broker.
+        """
+        silent = {
+            broker
+            for broker, session in self.sessions.items()
+            if session.is_inherited and now >= session.replaceable_at and proposed.eligible(broker)
+        }
+        if restarted not in silent or len(silent) == 1:
+            return []
+        isrs = {proposed.partition(key).isr for key in proposed.partitions_of(restarted)}
+        peers = {broker for isr in isrs if restarted in isr for broker in isr}
+        return sorted(silent & peers - {restarted})
 
     def heartbeat(
         self,
@@ -332,17 +368,40 @@ class BrokerControl:
 
         The records are already applied to ``proposed``.
         """
-        fenced = BrokerFencedRecord(
-            broker_id, proposed.image.brokers[broker_id].broker_epoch, reason
-        )
-        proposed.apply([fenced])
-        self.crash_loops.on_fenced(now, broker_id, planned=reason == Reason.SHUTDOWN)
+        return self._fence_together(now, proposed, {broker_id: reason}, shortfalls)
+
+    def _fence_together(
+        self,
+        now: float,
+        proposed: ProposedState,
+        reasons: Mapping[int, Reason],
+        shortfalls: Iterable[Shortfall] = (),
+    ) -> list[Record]:
+        """Like ``fence``, for several brokers. They leave each ISR in a single change.
+
+        If that ISR is then too small, all of them stay eligible, and not only the last ones.
+        """
+        records: list[Record] = [
+            BrokerFencedRecord(broker, proposed.brokers[broker].broker_epoch, reason)
+            for broker, reason in reasons.items()
+        ]
+        proposed.apply(records)
         handicaps = self.handicaps(shortfalls)
-        changes = self.deferred_changes.on_broker_left(proposed, broker_id, reason, handicaps)
-        session = self.sessions.get(broker_id)
-        if session is not None:
-            session.serve_from_index = NEVER
-        return [fenced, *changes]
+        for broker, reason in reasons.items():
+            self.crash_loops.on_fenced(now, broker, planned=reason == Reason.SHUTDOWN)
+            session = self.sessions.get(broker)
+            self.came_or_went_at[broker] = now if session is None else min(now, session.heard_at)
+            if session is not None:
+                session.serve_from_index = NEVER
+            if len(reasons) > 1:
+                # An election names the reason of the former leader, so elections come first.
+                led = proposed.led_by(broker)
+                elections = proposed.without(broker, reason, led, handicaps=handicaps)
+                proposed.apply(elections)
+                records += elections
+        for broker, reason in reasons.items():
+            records += self.deferred_changes.on_broker_left(proposed, broker, reason, handicaps)
+        return records
 
     def expire(self, now: float, proposed: ProposedState) -> list[Record]:
         """Fence every broker whose session has expired.
@@ -350,7 +409,7 @@ class BrokerControl:
         Where fencing would not help, the session is first extended to ``SILENCE_MAX``.
         """
         self._check_for_silence(now)
-        records: list[Record] = []
+        expired: dict[int, Reason] = {}
         for broker_id in sorted(self.sessions):
             session = self.sessions[broker_id]
             if (
@@ -365,8 +424,8 @@ class BrokerControl:
             del self.sessions[broker_id]
             broker = proposed.image.brokers.get(broker_id)
             if broker is not None and not broker.fenced:
-                records += self.fence(now, proposed, broker_id, Reason.HUNG)
-        return records
+                expired[broker_id] = Reason.HUNG
+        return self._fence_together(now, proposed, expired) if expired else []
 
     def on_late(self, at: float) -> None:
         """Note that this controller could not read or answer heartbeats in time until ``at``."""
@@ -400,6 +459,7 @@ class BrokerControl:
         """Forget a broker that is no longer registered."""
         self.sessions.pop(broker_id, None)
         self._gaps.pop(broker_id, None)
+        self.came_or_went_at.pop(broker_id, None)
 
     def supported_features(self) -> dict[int, levels.SupportedFeatures]:
         """Return the feature levels that each broker supports, if the broker has reported them."""

@@ -106,7 +106,7 @@ class Controller:
         self.replacements = replacement.Replacements()
         self.rack_return = RackReturn()
         self.move_limit = MoveLimit()
-        self.recoveries = Recoveries(self.options.recovery_timeout)
+        self.recoveries = Recoveries(self.options.recovery_timeout, self.brokers.came_or_went_at)
         self.mutations = Mutations(self.options.mutation_span)
         self.extension = None if extension is None else extension(random, self.brokers)
         self._random = random

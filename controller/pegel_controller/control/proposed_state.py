@@ -164,6 +164,9 @@ class ProposedState:
         state = self._image.brokers.get(broker)
         return self.reported_capacity.get(broker, UNBOUNDED if state is None else state.capacity)
 
+    def led_by(self, broker: int) -> list[PartitionKey]:
+        return [key for key in self.partitions_of(broker) if self.partition(key).leader == broker]
+
     def eligible(self, broker: int) -> bool:
         state = self._image.brokers.get(broker)
         return state is not None and state.eligible
@@ -205,6 +208,11 @@ class ProposedState:
         unclean = topic_value(self._image, name, key, self.static)
         assert isinstance(min_isr, int)
         return min_isr, bool(unclean)
+
+    def syncs_each_write(self, topic_id: UUID) -> bool:
+        """Whether the topic's replicas may prove that a power cut has cost them nothing."""
+        name = self._image.topics_by_id[topic_id].name
+        return topic_value(self._image, name, "flush.messages", self.static) == 1
 
     def is_damaged(self, key: PartitionKey, broker: int) -> bool:
         """Whether the broker has reported damage in its replica of this partition."""
@@ -270,6 +278,9 @@ class ProposedState:
                 old = self.partition(key)
                 if awaits_first_leader(old):
                     continue  # the logs have to be compared first
+                is_only_one_lost = len(old.replicas) == 1 and bool(old.last_known_elr)
+                if is_only_one_lost and self.syncs_each_write(key[0]):
+                    continue  # The only replica's report decides whether the election is clean.
                 change = cause.change(key, old, old.isr)
                 if change is not None:
                     changes.append(change)
@@ -343,7 +354,7 @@ def _with_who_is_needed(change: PartitionChangeRecord) -> PartitionChangeRecord:
     """If the ISR and the ELR are both empty, explain in the change which broker has to return.
 
     The explanation goes into the field ``detail``. Operators need it, because the two empty lists
-    do not show which broker the partition is waiting for.
+    do not show which broker the partition is waiting for. Tools read it (``awaited_broker``).
     """
     if change.isr or change.elr or not change.last_known_elr:
         return change

@@ -25,6 +25,12 @@ The controller waits for:
   records has reported yet: an empty leader would make its followers truncate, and one of them may
   have the last copy.
 
+A replica of the last known ELR that has synced all that it confirmed still has every committed
+record. If one reports that (``LogEnd.has_lost_nothing``), the controller waits for no particular
+replica, not even for those of the ELR. Disks may lie about flushes, so it still elects the best of
+the logs that contain the proven one. The other replicas get `timeout` seconds from the latest
+return or departure of a replica's broker. docs/contributing/correctness.md has the argument.
+
 After a recovery of the quorum, every partition gets its leader in this way. The last known ELR then
 has all replicas that the recovered metadata took for complete, and any of them counts as the first.
 
@@ -33,8 +39,9 @@ epoch. No log changes during that epoch, because the partition has no leader. A 
 controller asks again and restarts the timeout.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import pairwise
 
 from pegel.monitoring.reasons import Reason
 from pegel_controller.control.partitions import DETAIL_LENGTH_MAX, next_partition
@@ -67,6 +74,8 @@ class _Round:
     # The election waits for the replica that is listed first in the last known ELR. This is the
     # time at which that replica became able to lead, or None while it cannot lead.
     since: float | None = None
+    # Since when a replica has proved that it has every committed record, or None.
+    proven_since: float | None = None
     # The highest leader epoch in any of the reported logs.
     latest_epoch: int = -1
 
@@ -74,13 +83,14 @@ class _Round:
 class Recoveries:
     """Tracks the leaderless partitions, and the log ends that their live replicas report."""
 
-    def __init__(self, timeout: float) -> None:
+    def __init__(self, timeout: float, came_or_went_at: Mapping[int, float]) -> None:
         """Start with no reported log ends.
 
         Once the first replica of the last known ELR is back, an election waits up to ``timeout``
-        seconds for the other replicas.
+        seconds for the other replicas. For ``came_or_went_at``, see ``BrokerControl``.
         """
         self.timeout = timeout
+        self._came_or_went_at = came_or_went_at
         self._rounds: dict[PartitionKey, _Round] = {}
         # ``_to_ask`` holds the partitions whose log ends each broker still has to report.
         # The methods ``wanted`` and ``advance`` need not scan all partitions again until the
@@ -155,7 +165,11 @@ class Recoveries:
         The resulting records are applied to ``proposed``.
         """
         if _is_seen(self._advanced, proposed):
-            waiting = [key for key, round_ in self._rounds.items() if round_.since is not None]
+            waiting = [
+                key
+                for key, round_ in self._rounds.items()
+                if round_.since is not None or round_.proven_since is not None
+            ]
             return self._decide(now, proposed, waiting)
         self._advanced = _seen(proposed)
         for key in [key for key in self._rounds if key not in proposed.leaderless]:
@@ -228,10 +242,24 @@ class Recoveries:
         self, now: float, proposed: ProposedState, key: PartitionKey
     ) -> PartitionChangeRecord | None:
         state = proposed.partition(key)
-        if state.isr or state.elr or not state.last_known_elr:
+        if state.isr or not state.last_known_elr:
+            return None
+        round_, ends = self._round(key, state), self.ends(proposed, key)
+        late = [r for r in state.replicas if r not in ends and _may_have_an_end(proposed, key, r)]
+        if proven := _proven(state, ends):
+            if round_.proven_since is None:
+                round_.proven_since = now
+            changed_at = max(self._came_or_went_at.get(r, 0.0) for r in state.replicas)
+            if late and now < min(changed_at, round_.proven_since) + self.timeout:
+                return None
+            ranking = self.ranking(proposed, key)
+            complete = ends[next(r for r in ranking if r in proven)]
+            ranking = tuple(r for r in ranking if r in ends and _contains(ends[r], complete))
+            return self._election(proposed, key, ranking, Reason.SYNCED_REPLICA_RETURNED)
+        round_.proven_since = None
+        if state.elr:
             return None
         first, eligible = state.last_known_elr[0], proposed.eligible_for(key)
-        round_, ends = self._round(key, state), self.ends(proposed, key)
         is_recovered = awaits_first_leader(state)
         if is_recovered:
             first = next((r for r in state.last_known_elr if r in ends), NO_LEADER)
@@ -240,7 +268,6 @@ class Recoveries:
             return None
         if round_.since is None:
             round_.since = now
-        late = [r for r in state.replicas if r not in ends and _may_have_an_end(proposed, key, r)]
         if late and now < round_.since + self.timeout:
             return None
         if late and state.is_last_known_empty and not any(e.end_offset for e in ends.values()):
@@ -251,19 +278,46 @@ class Recoveries:
             # runs an older release or its disk hangs. Prefer that replica anyway, because it was
             # the last to have all records.
             ranking = (first, *ranking)
-        min_isr, _ = proposed.policy(key[0])
+        reason = Reason.QUORUM_RECOVERED if is_recovered else Reason.LOG_ENDS_COMPARED
+        return self._election(proposed, key, ranking, reason)
+
+    def _election(
+        self, proposed: ProposedState, key: PartitionKey, ranking: Sequence[int], reason: Reason
+    ) -> PartitionChangeRecord:
+        """Return the change that elects the first live replica of ``ranking``."""
+        state, (min_isr, _) = proposed.partition(key), proposed.policy(key[0])
         change = next_partition(
             *key,
             state,
             state.isr,
-            eligible,
+            proposed.eligible_for(key),
             min_isr=min_isr,
             unclean=True,
             ranking=ranking,
-            reason=Reason.QUORUM_RECOVERED if is_recovered else Reason.LOG_ENDS_COMPARED,
+            reason=reason,
         )
         assert change is not None
-        return replace(self.with_unused_epoch(proposed, change), detail=_describe_ends(state, ends))
+        detail = _describe_ends(state, self.ends(proposed, key))
+        return replace(self.with_unused_epoch(proposed, change), detail=detail)
+
+
+def _proven(state: PartitionState, ends: Mapping[int, LogEnd]) -> list[int]:
+    """Return the replicas that have proved that they still have every committed record."""
+    if state.is_last_known_empty or awaits_first_leader(state):
+        return []
+    return [r for r in state.last_known_elr if r in ends and ends[r].has_lost_nothing]
+
+
+def _contains(log: LogEnd, part: LogEnd) -> bool:
+    """Whether ``log`` is known to begin with all records of the log ``part``."""
+    if log.end_offset < part.end_offset:
+        return False
+    if log.last_epoch == part.last_epoch or not part.end_offset:
+        return True
+    return any(
+        epoch == part.last_epoch and next_start >= part.end_offset
+        for (epoch, _), (_, next_start) in pairwise(log.recent_epochs)
+    )
 
 
 def _is_stale(state: PartitionState, end: LogEnd, ends: Collection[LogEnd]) -> bool:

@@ -36,7 +36,7 @@ class Shutdowns:
         self, proposed: ProposedState, committed: MetadataImage, request: HeartbeatRequest
     ) -> bool:
         """Whether electing successors for this broker now could lose acknowledged records."""
-        led = _led_by(proposed, request.broker_id)
+        led = proposed.led_by(request.broker_id)
         if self._is_outdated(committed, request, led):
             return True
         lacking: dict[PartitionKey, set[int]] = {}
@@ -57,7 +57,7 @@ class Shutdowns:
         The broker accepts no more writes, and goes on as a follower. The changes are applied to
         ``proposed``.
         """
-        led = _led_by(proposed, request.broker_id)
+        led = proposed.led_by(request.broker_id)
         if self._is_outdated(committed, request, led):
             return []
         changes: list[Record] = []
@@ -85,10 +85,6 @@ class Shutdowns:
         return is_being_elected or request.applied_index < self._elected_at.get(broker, -1)
 
 
-def _led_by(proposed: ProposedState, broker: int) -> list[PartitionKey]:
-    return [k for k in proposed.partitions_of(broker) if proposed.partition(k).leader == broker]
-
-
 def _lacks_successor(proposed: ProposedState, key: PartitionKey, incomplete: set[int]) -> bool:
     """Whether other replicas than the leader can be elected, and all of them are incomplete.
 
@@ -96,7 +92,9 @@ def _lacks_successor(proposed: ProposedState, key: PartitionKey, incomplete: set
     """
     candidates = set(proposed.successors(key))
     if not candidates:
-        candidates = incomplete.intersection(proposed.partition(key).elr)
+        state = proposed.partition(key)
+        may_stay_eligible = state.last_known_elr if proposed.syncs_each_write(key[0]) else ()
+        candidates = incomplete.intersection(state.elr + may_stay_eligible)
     return bool(candidates) and candidates <= incomplete
 
 

@@ -329,7 +329,8 @@ class PreviousStates:
 def election_type(old: PartitionState, new: r.PartitionChangeRecord) -> Election | None:
     """How the leader was chosen; None if it did not change.
 
-    A leader from outside ISR and ELR is *unclean*: it may be missing acknowledged records.
+    A leader from outside ISR and ELR is *unclean*: it may be missing acknowledged records, unless
+    syncs have proved the opposite.
     """
     if new.leader == old.leader:
         return None
@@ -339,7 +340,8 @@ def election_type(old: PartitionState, new: r.PartitionChangeRecord) -> Election
         return Election.PREFERRED
     if new.leader in old.isr:
         return Election.CLEAN
-    return Election.ELIGIBLE if new.leader in old.elr else Election.UNCLEAN
+    is_complete = new.leader in old.elr or new.reason == Reason.SYNCED_REPLICA_RETURNED
+    return Election.ELIGIBLE if is_complete else Election.UNCLEAN
 
 
 def _elects_empty_disk(old: PartitionState, new: r.PartitionChangeRecord) -> bool:

@@ -7,6 +7,8 @@ from pegel_controller.metadata.wire import Wire
 
 # Topic id, partition, leader epoch.
 Wanted = tuple[UUID, int, int]
+# A report has at most this many of a log's leader epochs.
+RECENT_EPOCHS = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -17,6 +19,10 @@ class LogEnd(Wire):
     before this offset is in the log files. `latest_epoch`: the highest leader epoch that the log
     knows, even without a record. `last_epoch_start`: the first offset of `last_epoch`.
     `high_watermark`: as far as the replica knows. Earlier releases send none of these three.
+
+    `has_lost_nothing`: the log has synced all that it has confirmed since it was in the ISR.
+    `recent_epochs`: its last leader epochs, each with its first offset. Releases before 0.8.0 send
+    neither.
     """
 
     topic_id: UUID
@@ -27,6 +33,8 @@ class LogEnd(Wire):
     latest_epoch: int = -1
     last_epoch_start: int = -1
     high_watermark: int = -1
+    has_lost_nothing: bool = False
+    recent_epochs: tuple[tuple[int, int], ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-from dev.simulation.cluster import power_cuts, synced_writes, wrong_clocks
+from dev.simulation.cluster import dead_host, power_cuts, synced_writes, wrong_clocks
 from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite, is_ready
 from dev.simulation.cluster.lifecycle import run_scenario
@@ -247,6 +247,7 @@ DISASTERS: dict[str, tuple[int, Callable[[DisasterSite], None]]] = {
     "split-ahead": (3, partial(wrong_clocks.clocks_are_split, sign=1)),
     "split-behind": (3, partial(wrong_clocks.clocks_are_split, sign=-1)),
     "power-in-syncs": (3, synced_writes.power_fails_during_syncs),
+    "power-dead-host": (3, dead_host.one_host_stays_dead),
 }
 
 

@@ -80,7 +80,7 @@ def power_fails_during_syncs(site: DisasterSite) -> None:
         site.until_healthy()
         writes.start()
         site.wait(0.3 + 0.3 * site.random.random())
-        _cut_power_in_a_disk_call(site)
+        cut_power_in_a_disk_call(site, sorted(site.nodes), may_stop=True)
         writes.goes_on = False
         for n in site.random.sample(sorted(site.nodes), len(site.nodes)):
             site.wait(0.5 * site.random.random())
@@ -109,15 +109,17 @@ def _watch_clean_shutdown(site: DisasterSite, machine: NodeMachine) -> None:
     disk.fault = check
 
 
-def _cut_power_in_a_disk_call(site: DisasterSite) -> None:
+def cut_power_in_a_disk_call(site: DisasterSite, running: list[int], *, may_stop: bool) -> None:
+    """Cut the power of all nodes, during a disk call of one that is ``running``."""
+
     def cut() -> None:
         for machine in site.nodes.values():
             machine.down, machine.disk.crash_in = 1, None
             machine.power_off()
 
-    chosen = site.nodes[site.random.choice(sorted(site.nodes))]
+    chosen = site.nodes[site.random.choice(running)]
     chosen.disk.crash_in, chosen.disk.on_crash = site.random.randint(1, 250), cut
-    if site.random.random() < 0.5:
+    if may_stop and site.random.random() < 0.5:
         chosen.down = 1
         chosen.stop()
     site.until("the power cut", lambda: chosen.loop is None)

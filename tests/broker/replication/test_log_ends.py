@@ -14,7 +14,9 @@ from pegel_controller.rpc.recovery_messages import LogEnd
 def _ends(replicas: Replicas, node_id: int, epoch: int, number: int = 0) -> tuple[LogEnd, ...]:
     """The reported ends, without what is known to be committed."""
     ends = replicas.members[node_id].manager.log_ends([(TOPIC_ID, number, epoch)])
-    return tuple(replace(end, last_epoch_start=-1, high_watermark=-1) for end in ends)
+    return tuple(
+        replace(end, last_epoch_start=-1, high_watermark=-1, recent_epochs=()) for end in ends
+    )
 
 
 async def test_the_log_end_is_reported_if_nobody_leads_in_the_requested_epoch() -> None:
@@ -37,6 +39,7 @@ async def test_the_log_end_is_reported_if_nobody_leads_in_the_requested_epoch() 
         assert [end.partition for end in two.log_ends(wanted)] == [0], "partition 1 is led"
         (of_leader,) = replicas.members[1].manager.log_ends(wanted)
         assert (of_leader.last_epoch_start, of_leader.high_watermark) == (0, 2)
+        assert (of_leader.recent_epochs, of_leader.has_lost_nothing) == (((0, 0),), False)
 
 
 async def test_the_reported_epoch_is_that_of_the_last_record() -> None:

@@ -170,3 +170,27 @@ async def test_a_copy_of_a_folder_under_another_name_is_not_deleted() -> None:
     await settle(log)
     drop_log(manager, _image(TOPIC_ID, epoch=0), log)
     await until(manager.set_aside)
+
+
+@pytest.mark.parametrize(
+    ("was_one_deleted", "isr", "is_adopted"),
+    [(True, (2,), False), (False, (2,), True), (True, (1, 2), True)],
+    ids=["may be a deleted topic's", "no topic was ever deleted", "an election counts on it"],
+)
+async def test_a_log_that_an_earlier_release_has_left_without_an_id(
+    was_one_deleted, isr, is_adopted
+) -> None:
+    harness = Harness()
+    logs = await harness.manager()
+    found = logs.create(TOPIC, 0, UUID(int=5))
+    found.append_as_leader(batch(), 0, NOW)
+    await settle(found)
+    await logs.close()
+    harness.disk.write_file(f"{found.folder}/partition.metadata", b"")
+    logs, known = await harness.manager(), _image(TOPIC_ID, 0, isr)
+    if was_one_deleted:
+        known = known.apply([r.TopicRecord("x", UUID(int=5)), r.TopicRemovedRecord(UUID(int=5))], 9)
+    log = open_log(logs, known, 1, (TOPIC, 0), TOPIC_ID, known.partition(TOPIC, 0), config())
+    await drain()
+    assert (log.topic_id, log.log_end_offset) == (TOPIC_ID, int(is_adopted))
+    assert len(logs.set_aside()) == (not is_adopted)

@@ -15,6 +15,7 @@ from pegel.admin.types import (
 )
 from pegel.client import AsyncClient
 from pegel.errors import PegelError, RequestTimeoutError
+from pegel.runtime.clock import RealClock
 from pegel_tools.health.diagnosis import diagnose_group, find_all_problems
 from pegel_tools.health.health import Health
 from pegel_tools.health.reading import NO_CONTROLLER
@@ -25,7 +26,8 @@ class _LastBroker:
     """A client, and its ``admin``, of a broker without controllers."""
 
     def __init__(self) -> None:
-        self.admin = self
+        self.admin = self._cluster = self
+        self.clock = RealClock()
 
     async def describe_cluster(self, **_: object) -> ClusterDescription:
         return ClusterDescription("c", 1, (BrokerDescription(1, "h", 9092, None, False),))

@@ -134,6 +134,10 @@ def test_a_leaderless_partition() -> None:
     assert found.outlook.sentences == (
         "missing replicas: 1 (alive, but it may lack records), 2 (down), 3 (down)",
         "nothing can be written or read until broker 2 is back",
+        (
+            "if broker 2 is lost for good, `pegel cluster elect --unclean t 0` elects the most "
+            "complete live replica; that LOSES the acknowledged records that only broker 2 has"
+        ),
     )
     assert found.timeline[0][1] == (
         "t-0: no leader any more, epoch 5, 3 left the in-sync replicas (it was silent for "

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from typing import NamedTuple
@@ -66,9 +66,11 @@ class Collector:
     The readings raise AuthorizationError if this user may not see something that matters.
     """
 
-    def __init__(self, patience: Patience, now: Callable[[], float]) -> None:
+    def __init__(
+        self, patience: Patience, now: Callable[[], float], wall_ms: Callable[[], int]
+    ) -> None:
         self.facts = ClusterFacts(ClusterDescription("", -1, ()), knows_minimum=False)
-        self._patience, self._now = patience, now
+        self._patience, self._now, self._wall_ms = patience, now, wall_ms
         self._replication = Replication(patience.standstill)
         self._rebalances = Rebalances()
         self._events: deque[ClusterEvent] = deque(maxlen=_EVENTS_MAX)
@@ -99,8 +101,12 @@ class Collector:
         if cluster.cluster_id != self.facts.cluster.cluster_id:
             self.facts = replace(self.facts, here=local_nodes(cluster.cluster_id))
         self.facts = replace(self.facts, cluster=cluster, topics=topics, undecided=undecided)
+        if self.facts.elections.unclean_at_ms:  # On the live page, these have to expire.
+            self.facts = replace(
+                self.facts, elections=self.facts.elections.after((), self._wall_ms())
+            )
 
-    def on_events(self, events: Iterable[ClusterEvent]) -> None:
+    def on_events(self, events: Sequence[ClusterEvent]) -> None:
         """Take the next events of the cluster's history."""
         kept = self._events
         damaged = {partition for partition, brokers in self.facts.damage.items() if brokers}
@@ -111,7 +117,10 @@ class Collector:
             if may_end_repair or e.kind in {BROKER_FENCED, BROKER_REGISTERED, REPLICA_FAILED}:
                 kept.append(e)
         self.facts = replace(
-            self.facts, fenced_for=fence_reasons(kept), damage=failed_replicas(kept)
+            self.facts,
+            fenced_for=fence_reasons(kept),
+            damage=failed_replicas(kept),
+            elections=self.facts.elections.after(events, self._wall_ms()),
         )
 
     def on_view(self, view: View) -> None:
@@ -268,7 +277,8 @@ async def collect(client: AsyncClient, timeout: float) -> ClusterFacts:
     """
     wait = timeout / 3
     patience = Patience(wait, wait, disk=wait, slow_disk=wait / 4, standstill=_STANDSTILL_SECONDS)
-    collector = Collector(patience, asyncio.get_running_loop().time)
+    now = asyncio.get_running_loop().time
+    collector = Collector(patience, now, client._cluster.clock.wall_ms)
     cluster, undecided = await reading.fresh_cluster(client, timeout)
     try:
         topics = await client.admin.list_topics(
@@ -285,17 +295,10 @@ async def collect(client: AsyncClient, timeout: float) -> ClusterFacts:
         for one in READINGS:
             if one.needs_controller:
                 await collector.take(one.read, client)
-        if _is_something_offline(collector.facts):
-            await collector.take(Collector.read_history, client)
+        await collector.take(Collector.read_history, client)
     # The other readings skip the silent brokers.
     await collector.take(Collector.watch_replication, client)
     for one in READINGS:
         if not one.needs_controller:
             await collector.take(one.read, client)
     return collector.facts
-
-
-def _is_something_offline(facts: ClusterFacts) -> bool:
-    return any(broker.fenced for broker in facts.cluster.brokers) or any(
-        p.offline_replicas for topic in facts.topics for p in topic.partitions
-    )

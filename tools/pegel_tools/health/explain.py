@@ -26,6 +26,7 @@ from pegel.monitoring.reasons import Election, Reason
 from pegel.protocol.fixed_texts import tells_of_lost_disk, with_brokers_named
 from pegel.runtime.plurals import counted
 from pegel_tools.health.damage import advice_on, with_repair
+from pegel_tools.health.elections import any_of, awaited_after, has_live_replica, how_to_end_wait
 from pegel_tools.health.rebuilds import Rebuild
 
 # Explanations of the controller's keywords for causes. Unknown ones are shown as they are.
@@ -58,6 +59,9 @@ CAUSES: Mapping[str, str] = {
     Reason.ORDERED_UNCLEAN: "an operator requested an unclean election",
     Reason.LOG_ENDS_COMPARED: (
         "all complete replicas lost their page cache; the longest log was chosen"
+    ),
+    Reason.SYNCED_REPLICA_RETURNED: (
+        "a replica had synced all acknowledged records; the most complete log was chosen"
     ),
     Reason.UNCLEAN_ALLOWED: (
         "an operator allowed unclean elections (unclean.leader.election.enable)"
@@ -256,6 +260,9 @@ def explain_partition(
         if e in own or (e.broker in holders and e.kind != "config changed")
     )
     failed = failed_replicas(events).get((topic, partition.partition), {})
+    changes = [e for e in own if e.kind == PARTITION_CHANGED]
+    if partition.leader < 0 and not eligible and changes:
+        eligible = [broker for broker in awaited_after(changes[-1]) if broker not in live]
     return Explanation(
         topic,
         partition.partition,
@@ -276,6 +283,7 @@ def explain_partition(
             goes_on=goes_on,
             silent=silent,
             repairs=_repairs(partition, damaged or {}),
+            topic=topic,
         ),
         timeline,
         tuple(rebuild for rebuild in rebuilds if rebuild.broker in partition.replicas),
@@ -328,7 +336,11 @@ def _why(
         return f"{leads}: it has led {since}{first}"
     if p.replicas == (p.leader,) and _has_lost_disk(elected, own):
         return f"{leads}: it has lost its disk with the only replica, so earlier records are lost"
-    if elected.reason in {Reason.LOG_ENDS_COMPARED, Reason.QUORUM_RECOVERED}:
+    if elected.reason in {
+        Reason.LOG_ENDS_COMPARED,
+        Reason.SYNCED_REPLICA_RETURNED,
+        Reason.QUORUM_RECOVERED,
+    }:
         return f"{leads}: {CAUSES[elected.reason]} ({elected.detail})"
     if elected.reason in {
         Reason.PREFERRED,
@@ -380,6 +392,7 @@ def outlook(
     goes_on: bool = False,
     silent: Collection[int] = (),
     repairs: Sequence[str] = (),
+    topic: str = "",
 ) -> Outlook:
     """What works now, what is missing for full redundancy, and the effect of the next failure."""
     needed = min(min_insync_replicas, len(p.replicas))
@@ -415,8 +428,10 @@ def outlook(
     elif p.leader < 0 and failed:
         sentences.append(f"nothing can be written or read: {LAST_REPLICA_DAMAGED}")
     elif p.leader < 0:
-        awaited = " or ".join(f"broker {r}" for r in eligible) or "a replica that may lead"
+        awaited = any_of(eligible) or "a replica that may lead"
         sentences.append(f"nothing can be written or read until {awaited} is back")
+        if topic and eligible and has_live_replica(p, live) and set(eligible).isdisjoint(live):
+            sentences.append(how_to_end_wait(eligible, f"{topic} {p.partition}"))
     elif spare == 0:
         minimum = str(min_insync_replicas)
         if needed < min_insync_replicas:

@@ -23,6 +23,7 @@ from pegel.runtime.steps import Steps, at_once
 from pegel_tools.health.capacity import capacity_problems, full_brokers
 from pegel_tools.health.causes import find_incidents
 from pegel_tools.health.config_mismatch import Settings, settings_problems
+from pegel_tools.health.elections import Elections, recent_loss_problems, waiting_problems
 from pegel_tools.health.faults import Condition, name_brokers
 from pegel_tools.health.health import (
     GroupState,
@@ -79,6 +80,7 @@ class ClusterFacts:
         addon_problems: what the checks of add-ons have found.
         fenced_for: by fenced broker, the controller's keyword for the reason.
         countdowns: by fenced broker, the seconds until the controller rebuilds its replicas.
+        elections: whom partitions wait for, and which had an unclean election.
         groups: consumer groups with their lag.
         unchecked: what could not be looked at, so that the other facts may lack it.
         others: problems found in other ways.
@@ -111,6 +113,7 @@ class ClusterFacts:
     unchecked: Sequence[Unchecked] = ()
     knows_minimum: bool = True
     countdowns: Mapping[int, float] = field(default_factory=dict)
+    elections: Elections = field(default_factory=Elections)
 
     @property
     def answering(self) -> set[int]:
@@ -204,6 +207,8 @@ def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
     )
     yield writes.partitions
     if undecided is None:
+        found += waiting_problems(topics, facts.elections, brokers.live)
+        found += recent_loss_problems(topics, facts.elections)
         if facts.quorum is not None:
             found += quorum_problems(facts.quorum, facts.here)
             found += only_voter_problems(cluster, facts.quorum)

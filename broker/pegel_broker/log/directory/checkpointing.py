@@ -129,6 +129,8 @@ class DirectoryCheckpoints:
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
+        # A deleted log must leave this list too, before another log gets its name.
+        self.directory.synced_logs.write()
         names = sorted(self._dirty_files)
         self._dirty_files.clear()
         whole = set(names) >= set(_CONTENT)
@@ -250,6 +252,7 @@ class DirectoryCheckpoints:
     def _queue_id(self, log: LogState, done: Callable[[None], None] | None) -> None:
         def synced(_result: None) -> None:
             log.has_synced_id = True
+            self.directory.synced_logs.consider(log)
             if (writer := self._syncing_ids.pop(log)) is not None and not log.deleted:
                 self.directory.enqueue(writer)
             if done is not None:

@@ -18,7 +18,8 @@ from typing import TypeVar
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime import World
-from pegel.runtime.disk import Disk, DiskResult, File
+from pegel.runtime.callbacks import ignore
+from pegel.runtime.disk import Disk, DiskResult, File, SyncError
 from pegel.runtime.disk_progress import note_progress
 from pegel.runtime.disk_retry import RetryingDiskQueue, is_temporary, lacks_room
 from pegel.runtime.disk_watch import WatchedQueue
@@ -29,6 +30,7 @@ from pegel_broker.log.directory.disk_reserve import DiskReserve
 from pegel_broker.log.directory.phased_calls import PhasedCalls
 from pegel_broker.log.directory.read_handles import ReadHandles
 from pegel_broker.log.directory.space_watch import SpaceWatch
+from pegel_broker.log.directory.synced_logs import SyncedLogs, note_failed_sync
 from pegel_broker.log.errors import CorruptLogError, LogError, NoRoomError
 from pegel_broker.log.free_memory import ReplacedBuffers
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
@@ -241,6 +243,7 @@ class LogDirectory:
         # Calls that make room may overtake the others, so the two kinds do not share syncs.
         self._phased = PhasedCalls(world.disk, self.count_sync)
         self._phased_for_room = PhasedCalls(world.disk, self.count_sync)
+        self.synced_logs = SyncedLogs(world.disk, path, partial(self.run, "background"))
         self.replaced_buffers = ReplacedBuffers()  # only for the background queue
         self.handles = ReadHandles(self.reads, files.readers)
         self._writers = Writers(world.disk, files.writers)
@@ -568,6 +571,8 @@ class LogDirectory:
         queue.insist(call, on_done, makes_room=makes_room)
 
     def _fail_for(self, error: BaseException) -> None:
+        if isinstance(error, SyncError) and not self._closed:
+            self.writes.run(partial(note_failed_sync, self.disk, self.path), ignore, at_once=True)
         self.lacks = is_temporary(error)
         self.fail(_describe(error))
 
@@ -600,6 +605,7 @@ class LogDirectory:
         """Stop the queues after they have finished their work."""
         self.handles.close()
         self.space.close()
+        self.synced_logs.stop()
         self.syncs.stop()
         self._closed = True
         for queue in self._queues:

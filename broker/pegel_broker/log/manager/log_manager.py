@@ -23,6 +23,7 @@ from pegel_broker.log.checkpoint_files import (
 from pegel_broker.log.config import LogConfig
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.directory.log_directory import LogDirectory
+from pegel_broker.log.directory.synced_logs import SyncedList
 from pegel_broker.log.errors import CorruptLogError, LogDirectoryError, LogError
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.loading.load import Contents, LoadedLog
@@ -159,6 +160,16 @@ class LogManager:
                 checkpoints.set_aside.add(path)
             for path in opened.to_remove:
                 checkpoints.leftovers.remove_folder(path)
+
+    def on_incarnation(self, own: uuid.UUID, previous: uuid.UUID | None) -> None:
+        """Begin to keep the proofs of ``SyncedLogs``; call this before any log is written.
+
+        ``own`` is the id with which this process registers, and ``previous`` that of the last
+        process that has used the directories, if it is known.
+        """
+        for checkpoints, opened in zip(self._checkpoints, self._opened, strict=True):
+            checkpoints.directory.synced_logs.resume(opened.synced, checkpoints.logs, own, previous)
+            opened.synced = SyncedList()
 
     @property
     def loading(self) -> str:

@@ -9,7 +9,7 @@ from contextlib import nullcontext
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from pegel.runtime.disk import Disk, Lock, LockedError
+from pegel.runtime.disk import Disk, Lock, LockedError, SyncError
 from pegel.runtime.disk_retry import lacks_room, unless_full
 from pegel.runtime.log_events import Event
 from pegel.runtime.reserved_space import ReservedSpace
@@ -35,6 +35,7 @@ from pegel_broker.log.checkpoint_files import (
     renamed_directory_name,
 )
 from pegel_broker.log.directory.checkpointing import note_deleting
+from pegel_broker.log.directory.synced_logs import SyncedList, load_synced_list, note_failed_sync
 from pegel_broker.log.errors import CorruptLogError, LogDirectoryError
 from pegel_broker.log.loading.load import (
     LoadedLog,
@@ -132,6 +133,7 @@ class OpenedDirectory:
     was_deleting: bool = False
     # The logs that had records but have no folder, with their offsets in the checkpoints.
     vanished: dict[tuple[str, int], Mapping[str, int]] = field(default_factory=dict)
+    synced: SyncedList = field(default_factory=SyncedList)
 
 
 def open_directory(disk: Disk, path: str, options: OpenOptions) -> OpenedDirectory:
@@ -153,6 +155,8 @@ def open_directory(disk: Disk, path: str, options: OpenOptions) -> OpenedDirecto
             lock.close()
             raise
     except OSError as error:
+        if isinstance(error, SyncError):
+            note_failed_sync(disk, path)
         advice = "; free some space, then start again" if lacks_room(error) else ""
         raise LogDirectoryError(path, f"{type(error).__name__}: {error}{advice}") from error
 
@@ -251,6 +255,9 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
         note_deleting(disk, path)
     elif opened.clean or not opened.was_deleting:
         opened.vanished = {key: offsets_of(key) for key in sorted(gone)}
+    # This comes first, because the next two steps remove the evidence of a loss and of a copy.
+    intact = {} if is_copy else _intact_logs(opened.logs, checkpoints[HIGH_WATERMARK_FILE])
+    opened.synced = load_synced_list(disk, path, intact, has_rebooted=options.page_cache_lost)
     for name in _ENDS:
         _lower_checkpoint(disk, path, name, checkpoints[name], opened.logs)
     # A copy must not count twice. Any other directory can do without the file on a full disk.
@@ -262,6 +269,18 @@ def _open_locked(disk: Disk, path: str, options: OpenOptions, lock: Lock) -> Ope
         disk.remove(f"{path}/{CLEAN_SHUTDOWN_FILE}")
         disk.sync_directory(path)
     return opened
+
+
+def _intact_logs(
+    logs: list[FoundLog], high_watermarks: Mapping[tuple[str, int], int]
+) -> dict[tuple[str, int], uuid.UUID]:
+    """Return the topic ids of the logs that show no sign of a loss."""
+    return {
+        (log.topic, log.partition): log.loaded.topic_id
+        for log in logs
+        if isinstance(log.loaded, LoadedLog)
+        and log.loaded.contents.log_end_offset >= high_watermarks.get((log.topic, log.partition), 0)
+    }
 
 
 def _report_lost_end(key: tuple[str, int], loaded: LoadedLog, options: LoadOptions) -> None:

@@ -34,6 +34,7 @@ def note_damage(state: LogState, directory: LogDirectory, error: CorruptLogError
     offsets = error.offsets or (segment.base_offset, end_offset - 1)
     finding = str(CorruptLogError(error.path, error.position, error.problem, offsets))
     state.damage = Damage(segment, offsets[1], finding)
+    directory.synced_logs.consider(state)
     directory.stats.corrupt += 1
     partition = f"{state.topic}-{state.partition}"
     _log.error(Event("replica_damaged", partition=partition, reason=finding))

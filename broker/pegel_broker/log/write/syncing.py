@@ -71,6 +71,7 @@ class LogSyncer:
         self._release_waiters()
         if was_required:
             self.require(end)
+        self.seek_proof()
 
     # --- reasons for a sync ---
 
@@ -87,8 +88,9 @@ class LogSyncer:
 
     def follow_config(self) -> None:
         """Apply ``flush.messages`` and ``flush.ms`` to the records that no sync covers yet."""
-        config, end = self._state.config, self._state.log_end_offset
-        if end - self._required >= config.flush_messages:
+        state = self._state
+        config, end = state.config, state.log_end_offset
+        if end - self._required >= config.flush_messages or state.is_listed_as_synced:
             self.require(end)
         elif config.flush_ms != LONG_MAX and end > self._required:
             self._checkpoints.syncs.within(config.flush_ms / 1000, self.require_all)
@@ -103,6 +105,17 @@ class LogSyncer:
         if state.config.flush_transactions and not before.flush_transactions:
             self.require_all()
         state.awaits_late_sync |= self._required > required
+
+    def seek_proof(self) -> None:
+        """Get an in-sync log onto the list of ``SyncedLogs``, if it syncs each write.
+
+        A truncation lowers the recovery point, so that can take a sync although nothing is new.
+        """
+        state = self._state
+        if state.is_in_sync and state.config.flush_messages == 1 and not state.is_listed_as_synced:
+            if state.truncation is None and state.offline is None:
+                self.require_all()
+            self._checkpoints.directory.synced_logs.consider(state)
 
     def flush(self) -> asyncio.Future[None]:
         """Sync everything appended so far.
@@ -174,6 +187,7 @@ class LogSyncer:
             self._request()
         else:
             state.stored_offset = state.written_offset
+        self.seek_proof()
         self._release_waiters()
         self._on_stored()
 

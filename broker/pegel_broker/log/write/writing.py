@@ -266,6 +266,7 @@ class LogWriter(WritableLog):
         size, self._pending_bytes = self._pending_bytes, 0
         self._pending.clear()
         self.tail.clear()
+        self._directory.synced_logs.consider(self._state)
         self.saver.release()
         self._directory.give_back(size)
         self._on_idle = None

@@ -36,6 +36,7 @@ class ReplicaRoles:
         core, log = replica.core, replica.log
         before, throttled, was_in_sync = core.state, replica.throttled, replica.in_sync
         replica.set_membership(core.node_id, metadata)
+        log.set_in_sync(replica.in_sync and not replica.is_withdrawn)
         now = self._clock.monotonic()
         if core.update(now, metadata, log.log_end_offset, log.high_watermark):
             self._on_role_changed(replica, before, in_bulk)

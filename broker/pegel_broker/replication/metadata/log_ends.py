@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.replication.partition.partition import Idle
 from pegel_broker.replication.partition.replicas import LocalReplicas
-from pegel_controller.rpc.recovery_messages import LogEnd, Wanted
+from pegel_controller.rpc.recovery_messages import RECENT_EPOCHS, LogEnd, Wanted
 
 
 def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEnd, ...]:
@@ -36,6 +36,8 @@ def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEn
                     latest_epoch=log.latest_epoch,
                     last_epoch_start=dict(log.epochs.entries()).get(last_epoch, -1),
                     high_watermark=replica.core.high_watermark,
+                    has_lost_nothing=log.has_lost_nothing,
+                    recent_epochs=tuple(log.epochs.entries()[-RECENT_EPOCHS:]),
                 )
             )
     return tuple(found)

@@ -78,7 +78,7 @@ class Checks:
         self._look = look
         self._clock = clock
         self._shows_groups = shows_groups
-        self._collector = Collector(_PATIENCE, clock.monotonic)
+        self._collector = Collector(_PATIENCE, clock.monotonic, clock.wall_ms)
         self._seen: View | None = None  # the last view that the collector was given
         self._tell = tell
         self._judging = asyncio.Lock()

@@ -153,6 +153,8 @@ export const zh = {
   "problem.expiry held": ({ broker, seconds }) => `broker ${broker} 將依時間的刪除延後 ${n3(Math.round(seconds))} 秒：時鐘向前跳動，或沒有過半數的時鐘一致`,
   "problem.overloaded": ({ broker, evidence }) => `broker ${broker} 一再拖延寫入（${evidence}）。它很忙碌，或其他 broker 也有延遲，因此不會移動 leader`,
   "problem.many replicas": ({ broker, n, replicas_max }) => `broker ${broker} 有 ${n3(n)} 個副本，上限是 ${n3(replicas_max)} 個（broker.replicas.max）：超過上限的新副本會被拒絕`,
+  "problem.awaits broker": ({ brokers, partitions: n, topics }) => `${topics[0]}${topics.length > 1 ? " 等主題" : " "}的 ${n3(n)} 個分割區在等 broker ${brokers.join(" 或 ")}：執行中的副本可能缺少已確認的紀錄`,
+  "problem.recent loss": ({ partitions: n, topics }) => `${topics[0]}${topics.length > 1 ? " 等主題" : " "}的 ${n3(n)} 個分割區在過去一天內有不完整的選舉，可能遺失了最新的紀錄`,
   "problem.corrected": ({ broker, n }) => `日誌遺失了最後的紀錄，因此 broker ${broker} 修正了 ${n3(n)} 個 offset 或交易`,
   "problem.hanging transactions": ({ topic, n }) => `${topic} 有 ${n3(n)} 個沒有人會結束的交易：只讀已提交紀錄的人在等`,
   "problem.group behind": ({ group, topics, minutes, members, by_timestamp }) => `群組 ${group} ${by_timestamp ? `在 ${topics[0]} 有未讀紀錄：依時間戳記，最舊的已有` : `跟不上 ${topics[0]}：最舊的未讀紀錄已等待`} ${n3(minutes)} 分鐘（${members ? `${members} 個成員，卡住或太慢` : "沒有消費者在執行"}）`,
@@ -192,6 +194,8 @@ export const zh = {
   "next.expiry held": "檢查時鐘（timedatectl）：若多數時鐘顯示較晚的時間，經過 clock.doubt.ms（預設一小時）之後，資料會依該時間過期",
   "next.many replicas": "刪除 topic、增加記憶體，或新增 broker 後執行 pegel cluster balance",
   "next.overloaded": "送出較大的批次、把負載分散到更多 partition，或增加處理器",
+  "next.awaits broker": ({ brokers }) => `啟動 broker ${brokers.join(" 或 ")}。若它永久遺失，pegel cluster elect --unclean TOPIC 會選出最完整的副本，但會失去只有它才有的已確認紀錄`,
+  "next.recent loss": "可以的話，重新送出遺失的紀錄，並重新啟動持續失敗的生產者",
   "next.corrected": "可以的話，重新送出遺失的紀錄；flush.messages=1 能讓紀錄在停電後保留",
   "next.clock off": "在它的主機上執行 timedatectl",
 
@@ -215,6 +219,7 @@ export const zh = {
   "cause.reassigned": "副本正在搬移",
   "cause.replaced": "有 broker 永久離開，正在別處重建副本",
   "cause.moved": "副本搬移完成",
+  "cause.synced replica returned": "有副本已把所有確認過的紀錄寫入磁碟，由最完整的日誌領導",
   "cause.log ends compared": "所有完整的副本都遺失了快取，由最完整的日誌領導",
   "cause.ordered unclean": "操作者下令進行不完整的選舉",
 
