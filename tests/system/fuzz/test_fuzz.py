@@ -7,7 +7,9 @@ import asyncio
 import mmap
 import os
 import random
+import struct
 import threading
+import uuid
 from pathlib import Path
 
 import pytest
@@ -19,7 +21,9 @@ from dev.fuzz.campaign import FuzzError, run_life, shrink
 from dev.fuzz.lives import Turn, again, life, lives
 from dev.fuzz.targets import TARGETS, BrokerTarget, ControllerTarget, HttpTarget
 from dev.support.tiers import marked
+from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.framing import FrameProtocol
+from pegel_broker.handlers.registry import advertised
 from pegel_broker.network import requests
 
 FRAMES = 1_500
@@ -39,6 +43,15 @@ def test_hostile_frames_do_no_harm(target: str, seed: int) -> None:
         raise AssertionError(f"{error}; repeat with: {again(target, seed)}") from error
     assert figures.frames == FRAMES
     assert figures.closed > FRAMES / 20, "most of it is refused"
+
+
+def test_the_fuzzer_starts_from_requests_in_every_version_also_the_old_ones() -> None:
+    valid = frames.kafka_requests(random.Random(0), uuid.UUID(int=1))
+    assert {struct.unpack_from(">hh", frame) for frame in valid} >= {
+        (key, version)
+        for key, api in advertised().items()
+        for version in range(api.min_version, api.max_version + 1)
+    } | {(ApiKey.OFFSET_COMMIT, 1)}
 
 
 async def test_known_harmful_frames_do_no_harm() -> None:
