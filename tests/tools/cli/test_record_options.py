@@ -30,6 +30,7 @@ async def test_a_group_continues_where_a_time_has_stopped_it():
         lines = b"".join(b'{"value":%d,"timestamp":170000000%d000}\n' % (n, n) for n in range(4))
         await run("produce t -p0 --json-lines", stdin=lines)
         assert (await run("consume t --until 1700000001")).out == "0\n"
+        assert (await run("consume t -g new --until 1700000002")).out == "0\n1\n"
         assert (await run("consume t -g g --from-beginning --until 1700000002")).out == "0\n1\n"
         short = await run("consume t -g g -n3 --idle-timeout 0.1", code=1)
         assert (short.out, "only 2 of 3" in short.err) == ("2\n3\n", True)

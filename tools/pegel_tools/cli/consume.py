@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import json
+import math
 import shlex
 import sys
+import time
 from base64 import b64encode
 from collections.abc import Awaitable, Sequence
 from contextlib import suppress
@@ -50,6 +52,8 @@ _LEAVE_TIMEOUT = 1.5
 _END_FETCH_WAIT = 0.02
 # After this many seconds without a record, check whether any can arrive at all.
 _SILENCE = 3.0
+# A pattern is compared with the cluster's topics at least this often, in seconds.
+_LOOK_AGAIN_MAX = 2.0
 # Partitions listed in one line; the rest are only counted.
 _NAMED_MAX = 5
 
@@ -100,8 +104,8 @@ def _parse_offset(text: str) -> int:
 @time_option("--since", text="Start at this time.", past=False)
 @time_option(
     "--until",
-    text="Stop each partition before its first record of this time or later. Without --group or "
-    "another start, this implies --from-beginning.",
+    text="Stop each partition before its first record of this time or later. Without another "
+    "start, this implies --from-beginning; with --group, only if the time has passed.",
     past=False,
 )
 @click.option("-n", "--max-records", type=click.IntRange(min=1), help="Stop after this many.")
@@ -170,13 +174,18 @@ def consume(
         raise click.UsageError("--format says what to print: leave out --json and --with-keys")
     style: Style = layout or ("json" if as_json else "keys" if with_keys else "values")
     has_start = from_beginning or (group, offset, since) != (None, None, None)
-    from_beginning = from_beginning or (until is not None and not has_start)
+    if until is not None and offset is None and since is None:
+        # A new group that started at the end would print nothing, and commit that end.
+        from_beginning = from_beginning or group is None or until <= time.time() * 1000
+    look_again = None
+    if any(map(is_pattern, topics)):
+        look_again = min(_LOOK_AGAIN_MAX, max(_END_POLL, (idle_timeout or math.inf) / 4))
     limits = Limits(
         records=max_records, at_end=exit_at_end, until=until, idle=idle_timeout, timeout=timeout
     )
 
     async def work() -> None:
-        async with connect(bootstrap, timeout) as client:
+        async with connect(bootstrap, timeout, metadata_max_age=look_again) as client:
             with arguments_checked():
                 consumer = client.consumer(
                     *(() if partition else topics),
@@ -411,7 +420,7 @@ async def _print(
         tp = batch_partition(batch)
         if since is not None and tp not in begun:
             # The end of a transaction can be newer than the records after it, if they are copies.
-            first = next((i for i, time in enumerate(batch.timestamps) if time >= since), None)
+            first = next((i for i, at in enumerate(batch.timestamps) if at >= since), None)
             if first is not None:
                 begun.add(tp)
             if first != 0:

@@ -8,6 +8,7 @@ import re
 import sys
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import wraps
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
@@ -158,7 +159,13 @@ def json_option(text: str = "Print one JSON document.") -> Callable[[F], F]:
     return click.option("--json", "as_json", is_flag=True, help=text)
 
 
-def connect(bootstrap: str, timeout: float, client_id: str = "pegel-cli") -> AsyncClient:
+def connect(
+    bootstrap: str,
+    timeout: float,
+    client_id: str = "pegel-cli",
+    *,
+    metadata_max_age: float | None = None,
+) -> AsyncClient:
     """Create a client for one command.
 
     Raises:
@@ -177,6 +184,8 @@ def connect(bootstrap: str, timeout: float, client_id: str = "pegel-cli") -> Asy
         credentials=login_credentials(),
         tls=chosen_tls(),
     )
+    if metadata_max_age is not None:
+        options = replace(options, metadata_max_age=metadata_max_age)
     try:
         client = AsyncClient(bootstrap, options=options)
     except ValueError as error:
