@@ -6,6 +6,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
+from pegel_tools.cli.client_properties import read_client_properties
 from pegel_tools.cli.group import Group
 from pegel_tools.cli.login import chosen_login
 from pegel_tools.cli.options import chosen_tls, cluster_options
@@ -100,3 +101,26 @@ def test_options_count_before_and_after_a_subcommand(line: str, shown: str, tmp_
     variables = {"BOOTSTRAP": "env:1", "USER": "eve", "PASSWORD": "e", "MECHANISM": "PLAIN"}
     runner = CliRunner(env={f"PEGEL_{name}": value for name, value in variables.items()})
     assert shown in runner.invoke(outer, line.replace("FILE", str(file))).output
+
+
+@pytest.mark.parametrize(
+    ("text", "password"),
+    [
+        (KCAT.replace("password=a", "password=x7\\Qp9\\") + "\nclient.id=me", "x7\\Qp9\\"),
+        (JAVA.replace('password="a"', 'password="\\u0061"'), "a"),
+    ],
+    ids=["kcat", "java"],
+)
+def test_a_backslash_is_an_escape_only_in_a_file_for_java(text, password, tmp_path):
+    (file := tmp_path / "client.properties").write_text(text)
+    assert CliRunner().invoke(show, f"-F {file}").output.split()[2] == password
+
+
+@pytest.mark.parametrize(
+    ("line", "checks"),
+    [("", True), ("=https", True), ("=", False), ("=none", False)],
+)
+def test_the_name_of_a_broker_is_checked_unless_the_file_says_otherwise(line, checks, tmp_path):
+    setting = line and f"ssl.endpoint.identification.algorithm{line}"
+    (file := tmp_path / "client.properties").write_text(f"{JAVA}\n{setting}")
+    assert read_client_properties(str(file)).tls.check_names is checks

@@ -16,6 +16,11 @@ _PROTOCOLS = ("PLAINTEXT", "SASL_PLAINTEXT", "SSL", "SASL_SSL")
 _MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 # librdkafka's names for Java's settings.
 _SYNONYMS = {"metadata.broker.list": "bootstrap.servers", "sasl.mechanisms": "sasl.mechanism"}
+# Only librdkafka has these settings. Its programs know no escapes in such a file.
+_OF_LIBRDKAFKA = re.compile(
+    r"^[ \t]*(sasl\.(username|password|mechanisms)|ssl\.(ca|certificate|key)\.location)[ \t]*=",
+    re.MULTILINE | re.IGNORECASE,
+)
 # Any other key may be the beginning of a password that has ended up on a line of its own.
 _LIKE_A_SETTING = re.compile(
     r"[a-z]+([._][a-z0-9]+)+|acks|debug|partitioner|password|retries|username"
@@ -42,8 +47,11 @@ class ClientProperties:
 
 def read_client_properties(path: str) -> ClientProperties:
     """Read the file, and the key stores that it names. Raises OSError and ValueError."""
+    text = properties_file.decode(RealDisk().read_small(path))
+    if _OF_LIBRDKAFKA.search(text) and "sasl.jaas.config" not in text:
+        text = text.replace("\\", "\\\\")
     try:
-        written = properties_file.parse(properties_file.decode(RealDisk().read_small(path)))
+        written = properties_file.parse(text)
     except properties_file.PropertiesError as error:
         # The parser quotes the line, which may be a password.
         raise ValueError(f"{str(error).partition(':')[0]} is not key=value") from None
