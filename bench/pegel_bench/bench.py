@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 
 import pegel
 from pegel.errors import AuthorizationError, PegelError
+from pegel.runtime.secret_settings import without_secrets
 from pegel_bench import costs, delay, durability
 from pegel_bench.cleanup import check_right_to_delete, delete_with_groups
 from pegel_bench.disk_space import DiskSpace, free_bytes
@@ -84,10 +85,10 @@ class Bench:
         with contextlib.suppress(KeyError, ValueError):  # the brokers refuse what is not a number
             self.min_insync = int(self.topic_config["min.insync.replicas"])
         self.report = Report(
-            command=shlex.join(["pegel", *sys.argv[1:]]),
+            command=shlex.join(["pegel", *without_secrets(sys.argv[1:])]),
             environment=environment(),
             setup={
-                **self.setup,
+                **without_secrets(self.setup),
                 "replication": self.replication,
                 "min.insync.replicas": self.min_insync,
                 "first_warm_up": self.first_warm_up,
@@ -99,7 +100,7 @@ class Bench:
                 t.name: {
                     "bootstrap": t.bootstrap,
                     "version": t.version,
-                    "settings": t.settings,
+                    "settings": without_secrets(t.settings),
                     **durability.planned(t, self.topic_config),
                     "brokers_down": t.brokers_down,
                     "delay_ms": t.delay_ms,

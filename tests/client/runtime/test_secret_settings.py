@@ -1,0 +1,35 @@
+"""Secrets are hidden by the names of their settings, and nothing else is."""
+
+import pytest
+
+from pegel.runtime.secret_settings import HIDDEN, holds_secret, without_secrets
+from pegel_controller.config import BROKER_CONFIGS, ConfigType
+
+SECRETS = [
+    "sasl.password",
+    "SASL.Password",
+    "sasl.oauthbearer.client.secret",
+    "sasl.oauthbearer.config",
+    "sasl.oauthbearer.assertion.private.key.passphrase",
+    "ssl.key.pem",
+    "ssl.keystore.password",
+    "listener.name.external.plain.sasl.jaas.config",
+]
+
+
+@pytest.mark.parametrize("name", SECRETS)
+def test_a_secret_is_hidden_in_each_form(name):
+    words = ["--client-set", f"{name}=a=b\nc", f"--set={name}=x", f" {name} = x"]
+    hidden = ["--client-set", f"{name}={HIDDEN}", f"--set={name}={HIDDEN}", f" {name} ={HIDDEN}"]
+    assert without_secrets(words) == hidden
+    assert without_secrets({"settings": {name: "x"}}) == {"settings": {name: HIDDEN}}
+
+
+def test_other_settings_stay():
+    setup = {"keys": 5, "set": ["linger.ms=5", "ssl.key.location=/k", "--password-file=/p"]}
+    assert without_secrets(setup) == setup
+
+
+def test_the_passwords_of_brokers_are_secrets():
+    names = {name for name, key in BROKER_CONFIGS.items() if key.type is ConfigType.PASSWORD}
+    assert {name for name in names if not holds_secret(name) and "certificate" not in name} == set()
