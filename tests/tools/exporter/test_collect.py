@@ -180,3 +180,17 @@ async def test_an_error_in_a_response_is_not_taken_for_an_empty_one(
             assert (await watch.look()).unchecked == unchecked
         assert watch.errors
         assert (await watch.look()).unchecked == set()
+
+
+async def test_a_group_that_keeps_up_is_never_ahead_of_the_log(monkeypatch) -> None:
+    async with watched_cluster() as (cluster, client, watch):
+        await _commit(client, 10, 10)
+        committed = watch._committed
+
+        async def after_more_work(group):
+            cluster.topics["t"].partitions[0].append(encode_batch([b"v"] * 5, timestamps=1))
+            await _commit(client, 15, 10)
+            return await committed(group)
+
+        monkeypatch.setattr(watch, "_committed", after_more_work)
+        assert [one.lag for one in (await watch.look()).lags[KEY].values()] == [0, 0]

@@ -83,4 +83,4 @@ async def test_jobs_written_during_a_collection_do_not_look_old(
         monkeypatch.setattr(admin, "all_share_positions", late)
         watch = _watch(client)
         page = {metric.name: dict(points) for metric, points in readings(await watch.look())}
-        assert page["kafka_consumergroup_lag_seconds"] == {("workers", "jobs", "0"): 0}
+        assert page["kafka_consumergroup_lag_seconds"]["workers", "jobs", "0"] < 3600

@@ -138,14 +138,17 @@ class ClusterWatch:
         topics = [t for t in metadata.topics if t.name and self._topics.fullmatch(t.name)]
         names = {topic.name for topic in topics}
         leaders = {tp: one for tp, one in leaders_in(metadata).items() if tp.topic in names}
-        with self._checking(found, "topics"):
-            await self._look_at_topics(found, topics, leaders)
         with self._checking(found, "groups"):
             lists = await asyncio.gather(
                 *(self._look_at_groups(found, e) for e in brokers.values())
             )
+        # The log ends come last. Otherwise a group that keeps up would seem to be ahead of them.
         with self._checking(found, "lag"):
-            await self._look_at_lag(found, leaders)
+            committed = await self._positions(found, leaders)
+        with self._checking(found, "topics"):
+            await self._look_at_topics(found, topics, leaders)
+        with self._checking(found, "lag"):
+            await self._look_at_lag(found, leaders, committed)
         if any(p.watermarks is None for facts in found.topics.values() for p in facts.values()):
             found.unchecked.add("topics")
         if unlisted([one for one in lists if one is not None]) or _lacks_coordinator(metadata):
@@ -249,7 +252,10 @@ class ClusterWatch:
                 found.assigned[name] = {tp.topic for m in group.members for tp in m.partitions}
         return listed
 
-    async def _look_at_lag(self, found: Snapshot, leaders: Mapping[TopicPartition, Leader]) -> None:
+    async def _positions(
+        self, found: Snapshot, leaders: Mapping[TopicPartition, Leader]
+    ) -> dict[str, dict[TopicPartition, GroupPosition]]:
+        """Return where each group is, except for those whose coordinator has not answered."""
         groups = sorted(found.members)
         answers = await asyncio.gather(
             *(
@@ -261,12 +267,19 @@ class ClusterWatch:
                 for group in groups
             )
         )
+        return {g: one for g, one in zip(groups, answers, strict=True) if one is not None}
+
+    async def _look_at_lag(
+        self,
+        found: Snapshot,
+        leaders: Mapping[TopicPartition, Leader],
+        of_groups: Mapping[str, Mapping[TopicPartition, GroupPosition]],
+    ) -> None:
         positions: dict[tuple[str, str], list[RecordAt]] = {}
-        for group, committed in zip(groups, answers, strict=True):
-            if committed is not None:
-                topics = {tp.topic for tp in committed} | found.assigned.get(group, set())
-                for topic in sorted(topics & found.topics.keys()):
-                    positions[group, topic] = self._add_offsets(found, group, topic, committed)
+        for group, committed in of_groups.items():
+            topics = {tp.topic for tp in committed} | found.assigned.get(group, set())
+            for topic in sorted(topics & found.topics.keys()):
+                positions[group, topic] = self._add_offsets(found, group, topic, committed)
         watermarks = {
             TopicPartition(topic, number): fact.watermarks
             for topic, facts in found.topics.items()
@@ -310,7 +323,7 @@ class ClusterWatch:
         for number, fact in found.topics[topic].items():
             tp = TopicPartition(topic, number)
             offset, left = committed.get(tp, _NOWHERE)
-            # What it would have committed if it had worked in order; ``left`` may be more recent.
+            # What it would have committed if it had worked in order.
             reached = offset
             if left is not None and fact.newest is not None:
                 reached = max(offset, fact.newest - left)
