@@ -179,8 +179,24 @@ class S3Client:
         elif "redirect without LOCATION" in text:
             reason = "the bucket is in another region: set AWS_REGION"
         elif "InvalidCertificate" in text:
-            reason = "the store's certificate is not trusted: name its authority in AWS_CA_BUNDLE"
+            reason = _why_not_trusted(text, has_authority="root_certificate" in self._options)
         return StoreError(f"{self.url}: {reason}", _status(error))
+
+
+def _why_not_trusted(text: str, *, has_authority: bool) -> str:
+    """Explain the TLS library's error. It is stricter than OpenSSL, and so than curl and boto3."""
+    if "CaUsedAsEndEntity" in text:
+        return (
+            "the store's certificate is that of an authority, which a server may not use: make it "
+            "again with `openssl req -x509 -addext basicConstraints=critical,CA:FALSE`"
+        )
+    if "NotValidForName" in text:
+        return "the store's certificate does not have this host among its subjectAltNames"
+    if "Expired" in text or "NotValidYet" in text:
+        return "the store's certificate has expired, or is not valid yet: check this host's clock"
+    if has_authority:
+        return "the store's certificate is not signed by an authority in the file AWS_CA_BUNDLE"
+    return "the store's certificate is not trusted: name its authority in AWS_CA_BUNDLE"
 
 
 def _config(bucket: str, variables: Mapping[str, str]) -> dict[str, Any]:
