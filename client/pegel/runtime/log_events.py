@@ -11,8 +11,10 @@ import json
 import logging
 import math
 import os
+import sys
 import time
 from collections.abc import Callable, Hashable
+from contextlib import suppress
 from logging.handlers import WatchedFileHandler
 from typing import Any, TextIO
 
@@ -125,6 +127,25 @@ class _JournalFormatter(logging.Formatter):
         return "\n".join(prefix + line for line in self._lines.format(record).split("\n"))
 
 
+class _LogFile(WatchedFileHandler):
+    """A log that cannot be written costs its lines. Each line tries to open the file again."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        try:
+            super().emit(record)
+        except OSError:  # The base class opens the file outside its own error handling.
+            self.handleError(record)
+
+    def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802 (logging's name)
+        """Drop the stream, and print no traceback: nobody may be reading standard error."""
+        if not isinstance(sys.exception(), OSError):
+            super().handleError(record)
+        elif self.stream is not None:
+            with suppress(OSError):
+                self.stream.close()
+            self.stream = None
+
+
 def _is_journal(stream: TextIO | str) -> bool:
     """Whether ``stream`` is systemd's journal.
 
@@ -150,7 +171,7 @@ def set_up_logging(
     """
     assert log_format in FORMATS
     handler: logging.Handler = (
-        WatchedFileHandler(stream, encoding="utf-8", errors="backslashreplace")
+        _LogFile(stream, encoding="utf-8", errors="backslashreplace")
         if isinstance(stream, str)
         else logging.StreamHandler(stream)
     )

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import sys
 import threading
 from collections.abc import Callable
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
 
 from pegel.runtime.free_ports import HOST
 from pegel.runtime.network import listen_on_loopback
@@ -49,6 +51,11 @@ class ThreadedHttpServer(ThreadingHTTPServer):
         except RuntimeError:  # no thread could be started
             self.handle_error(connection, peer)
             connection.close()
+
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """Print a traceback, unless the client has merely hung up, as after its own timeout."""
+        if not isinstance(sys.exception(), ConnectionError):
+            super().handle_error(request, client_address)
 
     def shutdown(self) -> None:
         self._stopping.set()

@@ -85,3 +85,18 @@ def test_only_lines_for_the_journal_carry_their_priority(
         assert lines[1] == "<6>INFO    pegel.test text"
     else:
         assert not any(line.startswith("<") for line in lines)
+
+
+def test_a_log_whose_folder_is_gone_costs_only_its_lines(tmp_path, capsys) -> None:
+    file, log = tmp_path / "logs" / "node.log", logging.getLogger("pegel.test")
+    file.parent.mkdir()
+    set_up_logging("info", str(file))
+    file.unlink()
+    file.parent.rmdir()
+    log.info("lost")
+    log.info("lost too")
+    file.parent.mkdir()
+    log.info("kept")
+    logging.getLogger().handlers[0].close()
+    assert [line.split()[-1] for line in file.read_text().splitlines()] == ["kept"]
+    assert not capsys.readouterr().err
