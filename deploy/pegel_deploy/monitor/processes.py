@@ -4,22 +4,28 @@ from __future__ import annotations
 
 import itertools
 import os
+import signal
 import subprocess
 import time
 import urllib.request
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from http.client import HTTPException
 from pathlib import Path
 
 import click
 
 from pegel.runtime.failure_reasons import reasons_in
+from pegel.runtime.process_family import ProcessFamily
 from pegel.runtime.tether import Tether
 
 _READY_SECONDS = 60.0
 _STOP_SECONDS = 10.0
 _POLL_SECONDS = 0.2
+_STOP_POLL_SECONDS = 0.02
 _POLLS_PER_CHORE = 15
+# No process has this variable, so a program's family is its session.
+_NO_MARK = "PEGEL_MONITOR_PROGRAM"
 # The programs are on this machine, so a proxy from the environment must not be used.
 _DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -35,6 +41,17 @@ def fetch(url: str, most_bytes: int = 1_000) -> bytes | None:
             return bytes(response.read(most_bytes))
     except (OSError, HTTPException):
         return None
+
+
+def _signal_group(process: subprocess.Popen[bytes], number: int) -> None:
+    """Signal a program and its children: a package's command may be a script around the server."""
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(process.pid, number)
+
+
+def _is_running(process: subprocess.Popen[bytes]) -> bool:
+    """Whether the program or one of its children is still running."""
+    return process.poll() is None or bool(ProcessFamily(process.pid, _NO_MARK).members())
 
 
 class Processes:
@@ -78,7 +95,7 @@ class Processes:
                 )
         except OSError as error:
             raise MonitorError(f"{name} did not start: {error}") from None
-        self._tethers[name] = Tether(process.pid)
+        self._tethers[name] = Tether(process.pid, group=True)
         deadline = time.monotonic() + _READY_SECONDS
         while process.poll() is None and time.monotonic() < deadline:
             self._pause()
@@ -113,21 +130,20 @@ class Processes:
         """End a program. Return its exit status if it had ended by itself."""
         process = self._running.pop(name)
         status = process.poll()
-        process.kill()
+        _signal_group(process, signal.SIGKILL)
         process.wait()
         self._tethers.pop(name).cut()
         return status
 
     def stop(self) -> None:
         for process in self._running.values():
-            process.terminate()
+            _signal_group(process, signal.SIGTERM)
         deadline = time.monotonic() + _STOP_SECONDS
         for process in self._running.values():
-            try:
-                process.wait(max(0.0, deadline - time.monotonic()))
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+            while _is_running(process) and time.monotonic() < deadline:
+                time.sleep(_STOP_POLL_SECONDS)
+            _signal_group(process, signal.SIGKILL)
+            process.wait()
         for tether in self._tethers.values():
             tether.cut()
 

@@ -13,15 +13,17 @@ _NAMES = {
     "alertmanager": ("alertmanager", "prometheus-alertmanager"),
     "grafana": ("grafana", "grafana-server"),
 }
+# Grafana's packages put their commands here, and Debian has these only on the PATH of root.
+_SYSTEM_FOLDERS = ("/usr/local/sbin", "/usr/sbin")
 
 
 def find(name: str, folders: Sequence[Path] = ()) -> str | None:
     """The path of ``prometheus``, ``promtool``, ``alertmanager`` or ``grafana``.
 
-    ``folders`` are searched last.
+    ``folders`` are searched after those, and the system's folders last.
     """
     named = os.environ.get("PEGEL_MONITORING_TOOLS", "")
-    places = [os.environ.get("PATH", os.defpath), named, *map(str, folders)]
+    places = [os.environ.get("PATH", os.defpath), named, *map(str, folders), *_SYSTEM_FOLDERS]
     path = os.pathsep.join(filter(None, places))
     found = (shutil.which(candidate, path=path) for candidate in _NAMES.get(name, (name,)))
     return next(filter(None, found), None)
