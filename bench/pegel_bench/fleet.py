@@ -7,13 +7,13 @@ import json
 import selectors
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import IO, Any
 
 from pegel.errors import PegelError
+from pegel.runtime.own_programs import module_command
 from pegel_bench.load.spec import Load, LoadResult
 from pegel_bench.processes import ending_signals
 
@@ -128,7 +128,7 @@ class _Worker:
         # Nobody reads the clients' warnings during a load, so a pipe would fill up and block.
         self._stderr = tempfile.TemporaryFile()  # noqa: SIM115
         self._process = subprocess.Popen(
-            [sys.executable, "-m", "pegel_bench.load.worker"],
+            module_command("pegel_bench.load.worker"),
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=self._stderr,

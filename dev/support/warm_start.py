@@ -23,7 +23,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cache
 from importlib import import_module
@@ -67,8 +67,8 @@ def _start(popen: Any, *given: Any) -> None:
     mask = os.umask(0)
     os.umask(mask)
     request = {
-        "module": asked["args"][2],
-        "arguments": asked["args"][3:],
+        "module": _without_flag(asked["args"])[2],
+        "arguments": _without_flag(asked["args"])[3:],
         "environment": environment,
         "mask": mask,
         "folder": os.path.abspath(asked["cwd"] or "."),
@@ -88,11 +88,16 @@ _USUAL = {"executable": None, "preexec_fn": None, "pass_fds": (), "shell": False
           "gid": None, "gids": None, "uid": None, "process_group": -1}  # fmt: skip
 
 
+def _without_flag(args: Sequence[Any]) -> list[Any]:
+    """Drop ``-P``, which matters only for imports; the warm process has done those already."""
+    return [args[0], *args[2:]] if list(args[1:2]) == ["-P"] else list(args)
+
+
 def _is_usual(asked: Mapping[str, Any], environment: Mapping[str, str]) -> bool:
     args = asked["args"]
     return (
         not isinstance(args, str | bytes | os.PathLike)
-        and list(args[:3]) in _COMMANDS
+        and _without_flag(args)[:3] in _COMMANDS
         and all(asked[name] == value for name, value in _USUAL.items())
         and _python(environment) == _python(_ENVIRONMENT)
     )

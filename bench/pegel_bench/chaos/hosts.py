@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from pegel.runtime.own_programs import module_command
 from pegel.testing.cluster import (
     READY_TIMEOUT,
     ClusterError,
@@ -184,7 +184,7 @@ class HostsCluster(LocalCluster):
     def _spawn_node(self, node_id: int, arguments: list[str]) -> subprocess.Popen[str]:
         release = self._releases.get(node_id)
         if release is None:
-            command = [sys.executable, "-m", "pegel", *arguments, "--breakable-clock"]
+            command = module_command("pegel", *arguments, "--breakable-clock")
             return spawn(self.network.command(node_id, command))
         command = self.network.command(node_id, release.command(arguments))
         return spawn(command, release.environment())

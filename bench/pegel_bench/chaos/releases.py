@@ -79,7 +79,7 @@ class Release:
     def command(self, arguments: Sequence[str]) -> list[str]:
         """The command for ``pegel server`` of that release."""
         assert arguments[0] == "server"
-        return [sys.executable, "-c", SERVER, *arguments[1:]]
+        return [sys.executable, "-P", "-c", SERVER, *arguments[1:]]
 
     def environment(self) -> Mapping[str, str]:
         """Puts its packages before the installed ones."""

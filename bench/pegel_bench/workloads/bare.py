@@ -5,10 +5,10 @@ from __future__ import annotations
 import contextlib
 import random
 import subprocess
-import sys
 from collections.abc import Iterator, Sequence
 
 from pegel.errors import PegelError
+from pegel.runtime.own_programs import module_command
 from pegel_bench.load.bare import connect
 from pegel_bench.processes import signals_held
 
@@ -53,7 +53,7 @@ def _replica(
     arguments = map(str, (size, count, folder, *ports))
     with signals_held():
         process = subprocess.Popen(
-            [sys.executable, "-m", "pegel_bench.load.bare", *arguments],
+            module_command("pegel_bench.load.bare", *arguments),
             stdout=subprocess.PIPE,
             text=True,
             start_new_session=True,

@@ -6,11 +6,11 @@ import contextlib
 import secrets
 import statistics
 import subprocess
-import sys
 import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from pegel.runtime.own_programs import module_command
 from pegel_bench.bench import Bench
 from pegel_bench.load.spec import TOPIC_PREFIX, ProduceLoad
 from pegel_bench.load.topic_churn import TopicChurn
@@ -69,7 +69,7 @@ def pressed(folder: str, programs: int) -> Iterator[None]:
         for _ in range(programs):
             with signals_held():
                 process = subprocess.Popen(
-                    [sys.executable, "-m", "pegel_bench.load.disk_pressure", folder],
+                    module_command("pegel_bench.load.disk_pressure", folder),
                     stdin=subprocess.PIPE,
                     stdout=subprocess.PIPE,
                     start_new_session=True,

@@ -9,7 +9,6 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 import urllib.request
@@ -21,6 +20,7 @@ from types import TracebackType
 from typing import Any
 
 from pegel.runtime.free_ports import Ports
+from pegel.runtime.own_programs import module_command
 from pegel.runtime.plurals import span
 from pegel.runtime.readiness import readable
 from pegel.security.credentials import Scram512
@@ -161,7 +161,7 @@ class LocalCluster:
         Raises:
             ClusterError: with the output of the cluster.
         """
-        self._up = spawn([sys.executable, "-m", "pegel", *self._arguments])
+        self._up = spawn(module_command("pegel", *self._arguments))
         ready = _ready_line(self._up)
         self.bootstrap, self.ready_seconds = ready["bootstrap"], ready["ready_seconds"]
         self.page = f"http://{ready['page']}/" if ready["page"] else ""
@@ -311,7 +311,7 @@ class LocalCluster:
 
     def _spawn_node(self, node_id: int, arguments: list[str]) -> subprocess.Popen[str]:
         """The process of a restarted node: ``pegel`` with these arguments."""
-        return spawn([sys.executable, "-m", self._node_module, *arguments])
+        return spawn(module_command(self._node_module, *arguments))
 
     def log_of(self, node_id: int) -> str:
         """The complete log of the node, across all its restarts."""

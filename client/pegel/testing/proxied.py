@@ -6,12 +6,12 @@ import base64
 import os
 import secrets
 import subprocess
-import sys
 import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from pegel.runtime.free_ports import HOST
+from pegel.runtime.own_programs import module_command
 from pegel.testing.cluster import STOP_TIMEOUT, ClusterError, LocalCluster, NodeProcess
 from pegel.testing.network import FaultyNetwork
 
@@ -70,12 +70,9 @@ class ProxiedCluster(LocalCluster):
         real = {i: (next(ports), next(ports), next(ports)) for i in ids}  # client, controller, HTTP
         advertised = {i: next(ports) for i in ids}
         if self._tls:
-            certify = [
-                sys.executable,
-                "-m",
-                "pegel_broker.local_cluster.certificate_authority",
-                str(self.data_dir),
-            ]
+            certify = module_command(
+                "pegel_broker.local_cluster.certificate_authority", str(self.data_dir)
+            )
             done = subprocess.run(
                 [*certify, *map(str, ids)], stderr=subprocess.PIPE, text=True, check=False
             )

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import os
 import socket
-import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from pegel.runtime.free_ports import HOST, Ports
+from pegel.runtime.own_programs import module_command
 from pegel_deploy.monitor import configuration, grafana_settings, programs
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.discovery import Finder
@@ -119,7 +119,7 @@ class Stack:
 
     def _start_exporter(self, bootstrap: str, cluster: Cluster) -> str:
         address = self._address("exporter")
-        command = [sys.executable, "-m", "pegel", "exporter", "-b", bootstrap, "--listen", address]
+        command = module_command("pegel", "exporter", "-b", bootstrap, "--listen", address)
         if cluster.command_config:
             command += ["--command-config", cluster.command_config]
         self._processes.start("exporter", command, f"http://{address}/metrics", cluster.access)

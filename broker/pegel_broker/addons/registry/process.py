@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import subprocess
-import sys
 from pathlib import Path
 from typing import NamedTuple
 
 import click
 
 from pegel.runtime.free_ports import HOST, Ports
+from pegel.runtime.own_programs import module_command
 from pegel.runtime.parsing.addresses import write_address
 from pegel_tools.addons.registry.extra import missing_extra
 
@@ -62,7 +62,7 @@ class RegistryProcess:
     def start(self, lifeline: int) -> str:
         """Returns when it serves, or with the reason why not. It exits when ``lifeline`` ends."""
         bootstrap, login, tls = self._access
-        command = [sys.executable, "-m", "pegel", "registry", "--json", "--until-eof"]
+        command = module_command("pegel", "registry", "--json", "--until-eof")
         command += ["--bootstrap", bootstrap, "--listen", self._address]
         command += ["--wait", str(_START_TIMEOUT)]
         # The user's variables may be meant for another cluster.

@@ -22,6 +22,7 @@ from pathlib import Path
 from typing import Any
 
 import pegel
+from pegel.runtime.own_programs import module_command
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
 
@@ -196,7 +197,7 @@ def _start(home: ClusterHome, wanted: ClusterSpec) -> socket.socket:
         arguments += [f"{key}={value}" for key, value in wanted.settings.items()]
         with (home.data / "keeper.log").open("w") as log:
             subprocess.run(
-                [sys.executable, "-m", "pegel.testing.suite.cluster_server", *arguments],
+                module_command("pegel.testing.suite.cluster_server", *arguments),
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
