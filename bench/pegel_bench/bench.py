@@ -38,6 +38,12 @@ C = TypeVar("C")
 _SPACE_WAIT_SECONDS = 90
 _SPACE_CHECK_SECONDS = 10.0
 _JVM_STEP_SECONDS = 10.0
+# By default, brokers forget a client's traffic after 11 windows of a second.
+QUOTA_SECONDS = 11.0
+QUOTA_NOTE = (
+    "a quota has throttled the bench, so the figures show that quota and not what the cluster can "
+    "do; `pegel quotas list` shows the quotas"
+)
 # Apache Kafka's controller accepts at most 10,000 changes at once.
 _PARTITIONS_AT_ONCE = 5_000
 # Seconds until a partition has a leader, if it is one of ten thousand on slow cores.
@@ -118,6 +124,7 @@ class Bench:
         # Why each group could not be deleted. The brokers expire these groups by themselves.
         self.staying_groups: list[PegelError] = []
         self._groups_by_topic: dict[str, set[str]] = {}
+        self._throttled: set[str] = set()  # the targets on which a quota has limited a load
 
     def turns(self, cases: Sequence[C], *, warm_up: bool = True) -> Iterator[tuple[int, Target, C]]:
         """Yield (round, target, case) until interrupted; each round has every target and case.
@@ -155,6 +162,10 @@ class Bench:
             return
         row.case = {**self.context, **row.case}
         self.report.rows.append(row)
+        # A quota limits the other loads too, although one with acks=0 is never told.
+        for each in self.report.rows if row.target in self._throttled else ():
+            if each.target == row.target and QUOTA_NOTE not in each.notes:
+                each.notes.append(QUOTA_NOTE)
         self.watcher.done(row)
 
     @contextlib.contextmanager
@@ -274,10 +285,15 @@ class Bench:
             shown = phase if counted or phase != "measure" else "warm-up"
             self.watcher.update(f"{target.name}, {text}", shown, figures)
 
+        if target.name in self._throttled:  # Otherwise this load would pay for the previous one.
+            self.watcher.say(f"{target.name}: waiting {QUOTA_SECONDS:g} s for the quota to recover")
+            settle(QUOTA_SECONDS, self.interrupt)
         limited = self.fit(target, spec)
         self._groups_by_topic.setdefault(spec.topic, set()).update(spec.group_names)
         with self.watched([limited]):
             result = run_workers(limited, self.processes, self.interrupt, watch)
+        if result.is_throttled:
+            self._throttled.add(target.name)
         if target.delay_ms is not None:
             proxies.add_to(result)
         if limited.seconds < spec.seconds:
@@ -322,9 +338,15 @@ class Bench:
         self, target: Target, spec: Load, case: dict[str, Any], workload: str, number: int
     ) -> None:
         """Measure one load on a topic of its own, and add its row. Raises PegelError."""
+        has_waited = target.name in self._throttled
         with self.topic(target, spec.partitions) as topic:
             placed = replace(spec, bootstrap=target.bootstrap, topic=topic)
-            self.add(self.measure(target, placed, case, workload, number))
+            row = self.measure(target, placed, case, workload, number)
+            if has_waited or target.name not in self._throttled or self.interrupt.asked:
+                self.add(row)
+                return
+        # The first load that meets a quota may have paid for an earlier one.
+        self.run(target, spec, case, workload, number)
 
     def measure(
         self, target: Target, spec: Load, case: dict[str, Any], workload: str, number: int

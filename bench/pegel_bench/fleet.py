@@ -14,6 +14,7 @@ from typing import IO, Any
 
 from pegel.errors import PegelError
 from pegel.runtime.own_programs import module_command
+from pegel_bench.intervals import Progress, intervals
 from pegel_bench.load.spec import Load, LoadResult
 from pegel_bench.processes import ending_signals
 
@@ -77,13 +78,18 @@ def run_workers(spec: Load, processes: int, interrupt: Interrupt, watch: Watch) 
     Raises:
         PegelError: a worker failed; with its own message.
     """
-    specs = [spec.for_worker(n, processes) for n in range(processes)]
-    return add_up(run_together(specs, interrupt, watch))
+    workers = [_Worker(spec.for_worker(n, processes)) for n in range(processes)]
+    result = add_up(_run(workers, interrupt, watch))
+    result.intervals = intervals([worker.progress for worker in workers])
+    return result
 
 
 def run_together(specs: Sequence[Load], interrupt: Interrupt, watch: Watch) -> list[LoadResult]:
     """Run loads that start at the same moment, each in its own process. Raises PegelError."""
-    workers = [_Worker(spec) for spec in specs]
+    return _run([_Worker(spec) for spec in specs], interrupt, watch)
+
+
+def _run(workers: Sequence[_Worker], interrupt: Interrupt, watch: Watch) -> list[LoadResult]:
     try:
         return _follow(workers, interrupt, watch)
     finally:
@@ -123,6 +129,7 @@ class _Worker:
         self.ready = False
         self.phase = "start"
         self.figures: dict[str, Any] = {}
+        self.progress = Progress()
         self.result: LoadResult | None = None
         self._failed = ""
         # Nobody reads the clients' warnings during a load, so a pipe would fill up and block.
@@ -156,6 +163,8 @@ class _Worker:
             case "progress":
                 self.phase = event.pop("phase")
                 self.figures = event
+                if self.phase == "measure":
+                    self.progress.add(event)
             case "failed":
                 self._failed = event["message"]
             case "result":
@@ -220,6 +229,7 @@ def add_up(results: Sequence[LoadResult]) -> LoadResult:
     total.busy_share = max(r.busy_share for r in results)
     total.replication_seconds = max(r.replication_seconds for r in results)
     total.interrupted = any(r.interrupted for r in results)
+    total.is_throttled = any(r.is_throttled for r in results)
     total.histogram = merge([r.histogram for r in results]).encode()
     total.second_histogram = merge([r.second_histogram for r in results]).encode()
     total.notes = list(dict.fromkeys(note for r in results for note in r.notes))

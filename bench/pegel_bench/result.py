@@ -32,6 +32,8 @@ class Row:
         figures: name → number; the name ends with the unit.
         lower_bounds: figures whose true value is higher, because the run ended before it was known.
         curve: points (percentile, milliseconds) of the latencies.
+        intervals: the figures of each interval, in order: ``start_s``, ``seconds``,
+            ``records_per_s``, ``mb_per_s``, and the latencies ``mean_ms`` and ``at_most_ms``.
         events: moments of a timeline: (milliseconds, text).
         unacknowledged: records that the load could not write despite retries.
         ok: there are none of these, and every acknowledged record was in the log, except for those
@@ -51,6 +53,7 @@ class Row:
     second_curve: list[tuple[float, float]] = field(default_factory=list)
     events: list[tuple[float, str]] = field(default_factory=list)
     series: list[tuple[float, float]] = field(default_factory=list)
+    intervals: list[dict[str, float]] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     errors: dict[str, int] = field(default_factory=dict)
     unacknowledged: int = 0

@@ -54,6 +54,7 @@ def to_row(
         round=number,
         figures=figures,
         curve=curve_ms(histogram),
+        intervals=result.intervals,
         notes=result.notes,
         errors=result.errors,
         ok=not (result.lost or result.doubled or result.unread or result.unarrived),

@@ -9,7 +9,7 @@ import click
 
 from pegel_bench.cli.arguments import option
 from pegel_bench.cli.kafka_options import PRODUCER_SETTINGS
-from pegel_bench.cli.shared import RECORD_BYTES, ClientChoice, Delayed, Generated, Shared
+from pegel_bench.cli.shared import CODECS, RECORD_BYTES, ClientChoice, Delayed, Generated, Shared
 from pegel_bench.cli.units import Bytes
 from pegel_bench.options import Amount, ListOf, numbers
 from pegel_tools.cli.command_config import ProducerConfig
@@ -25,6 +25,15 @@ class _Rate(Number):
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> float:
         return UNLIMITED if float(value) == -1 else super().convert(value, param, ctx)
+
+
+# Before Click 8.2, Choice takes no type argument.
+class _Codecs(click.Choice):  # type: ignore[type-arg]
+    """A list of codecs. It stays one text, as ``--acks`` does."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        one = super().convert
+        return ",".join(dict.fromkeys(one(name.strip(), param, ctx) for name in value.split(",")))
 
 
 class _Records(Shared, heading="Records and batches"):
@@ -121,6 +130,12 @@ class _Limits(Shared, heading="Limits"):
 
 class LoadOptions(Generated, _Records, _Clients, _Limits, Delayed):
     acks: str = option(default="0,1,all", metavar="0,1,all", help="Values of acks to measure.")
+    compression: str = option(
+        type=_Codecs(CODECS, case_sensitive=False),
+        default="none",
+        metavar="CODEC,…",
+        help="Codecs to measure: none, gzip, snappy, lz4 or zstd.",
+    )
     partitions: str = option(type=str, default=3, metavar="N,…", help="Numbers of partitions.")
     rate: list[float] | None = option(
         type=ListOf(_Rate(min=0.1)),

@@ -24,6 +24,7 @@ _CALLS_PER_SECOND_MAX = 1000
 class LoadRuns:
     def __init__(self, plan: LoadPlan) -> None:
         self._plan, self._options = plan, plan.options
+        self._codec = "none"  # of the loads that are being measured
 
     def setup(self) -> dict[str, object]:
         """The report's set-up, in which a list of one number is that number."""
@@ -46,8 +47,10 @@ class LoadRuns:
     def measure(self, bench: Bench) -> None:
         """Raises PegelError."""
         options, counts = self._options, self._options.partition_counts
-        for size in options.record_bytes:
+        codecs = options.compression.split(",")
+        for size, self._codec in product(options.record_bytes, codecs):
             of_size = _label("record bytes", size, options.record_bytes)
+            of_size |= _label("compression", self._codec, codecs)
             if self._plan.preset in {"acks", "throughput"} and not options.find_rate:
                 self._throughput(bench, size, of_size)
             for count, modes in self._modes_by_partitions():
@@ -128,6 +131,7 @@ class LoadRuns:
         load = replace(
             options.load(size),
             partitions=partitions,
+            compression=self._codec,
             batch_records=options.batch_records or 1,
             in_flight=options.in_flight or 0,
             connections=options.connections,

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from pegel_bench.load.spec import ProduceLoad
 
 RECORD_BYTES = Bytes(1, 16_000_000)
+CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 # As between continents; the brokers' default timeouts are not meant for more.
 _DELAY_MS_MAX = 100
 # These choose what is shown, so they are no part of a report's set-up.
@@ -202,7 +203,7 @@ class Generated(Shared):
         help="Number of processes that generate load, if one core is not enough.",
     )
     compression: str = option(
-        type=click.Choice(["none", "gzip", "snappy", "lz4", "zstd"], case_sensitive=False),
+        type=click.Choice(CODECS, case_sensitive=False),
         default="none",
     )
 

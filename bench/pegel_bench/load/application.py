@@ -62,6 +62,7 @@ class _Application:
     def __init__(self, spec: EndToEndLoad, control: Control) -> None:
         self._spec, self._control = spec, control
         self._result = LoadResult()
+        self._producers: list[pegel.AsyncProducer] = []
         self._acknowledged, self._consumed, self._behind = Latencies(), Latencies(), Latencies()
         self._rng = random.Random(spec.seed)
         self._values = Values(spec).endless(self._rng)
@@ -87,7 +88,7 @@ class _Application:
     async def run(self) -> LoadResult:
         spec = self._spec
         async with contextlib.AsyncExitStack() as stack:
-            producers = [await self._producer(stack) for _ in range(spec.producers)]
+            self._producers += [await self._producer(stack) for _ in range(spec.producers)]
             members = [
                 [await self._member(stack, group) for _ in range(spec.members)]
                 for group in range(len(self._groups))
@@ -99,7 +100,7 @@ class _Application:
             )
             if not is_settled and not self._control.stopped:
                 raise PegelError(f"the groups are not stable after {SETTLED_WITHIN:g} s")
-            await self._write(producers)
+            await self._write(self._producers)
             await self._until(self._is_drained, spec.drain)
             self._finish()
         if not self._result.interrupted:
@@ -274,6 +275,7 @@ class _Application:
 
     def _tell(self) -> None:
         result = self._result
+        result.is_throttled |= any(producer.is_throttled() for producer in self._producers)
         self._control.progress(
             "measure" if result.sent else "warm-up",
             sent=result.sent,

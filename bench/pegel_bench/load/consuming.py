@@ -180,6 +180,7 @@ class _RawConsume:
 
     def _count_response(self, frame: memoryview) -> None:
         response = decode_response(FetchResponse, FETCH_VERSION, frame)
+        self._meter.result.is_throttled |= response.throttle_time_ms > 0
         for data in response.responses[0].partitions if response.responses else ():
             if data.error_code:
                 raise PegelError(f"fetching: {error_name(data.error_code)}")

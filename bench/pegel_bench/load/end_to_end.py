@@ -144,6 +144,7 @@ class _RawEndToEnd(RawProduce):
         now = time.perf_counter()
         for frame in frames:
             response = decode_response(FetchResponse, FETCH_VERSION, frame)
+            self.result.is_throttled |= response.throttle_time_ms > 0
             link.asked = False
             refused = False
             for data in response.responses[0].partitions if response.responses else ():

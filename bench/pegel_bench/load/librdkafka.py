@@ -45,6 +45,9 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
         name = str(error)
         result.errors[name] = result.errors.get(name, 0) + 1
 
+    def on_throttled(event: Any) -> None:
+        result.is_throttled |= event.throttle_time > 0
+
     producer = Producer(
         {
             "bootstrap.servers": spec.bootstrap,
@@ -55,6 +58,7 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
             "batch.size": spec.batch_bytes or 1_000_000,
             "queue.buffering.max.messages": 1_000_000,
             "delivery.report.only.error": True,
+            "throttle_cb": on_throttled,
             "message.timeout.ms": int(spec.drain * 1000),
         }
         | spec.client_settings

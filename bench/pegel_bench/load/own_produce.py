@@ -52,6 +52,7 @@ class _OwnProduce:
     def __init__(self, spec: ProduceLoad, control: Control) -> None:
         self._spec, self._control = spec, control
         self._result = LoadResult()
+        self._producers: list[Producer] = []
         self._latencies, self._behind = Latencies(), Latencies()
         self._ledger = Ledger()
         self._errors: dict[str, int] = {}
@@ -104,7 +105,7 @@ class _OwnProduce:
         spec = self._spec
         compression: Compression = spec.compression  # type: ignore[assignment]
         async with contextlib.AsyncExitStack() as stack:
-            producers: list[Producer] = []
+            producers = self._producers
             for _ in range(spec.producers):
                 client = pegel.AsyncClient(spec.bootstrap, **access())
                 await stack.enter_async_context(client)
@@ -262,6 +263,7 @@ class _OwnProduce:
 
     def _tell(self) -> None:
         r = self._result
+        r.is_throttled |= any(producer.is_throttled() for producer in self._producers)
         self._control.progress(
             "measure" if self._measuring else "warm-up",
             sent=r.sent,

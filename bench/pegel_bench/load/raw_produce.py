@@ -37,6 +37,7 @@ from pegel_bench.load.wire import (
     Prepared,
     answer_offset,
     is_retriable,
+    is_throttled,
     prepare,
     read_answer,
 )
@@ -319,6 +320,8 @@ class RawProduce:
             return
         now = time.perf_counter()
         result = self.result
+        if frames and is_throttled(frames[-1]):
+            result.is_throttled = True
         for frame in frames:
             if not link.waiting:  # it was already given up
                 return

@@ -286,6 +286,8 @@ class LoadResult:
         figures: those that only this kind of load has.
         notes: what readers must know about the figures.
         errors: error name → requests.
+        is_throttled: whether a broker has said that the load exceeds a quota.
+        intervals: see ``Row``. The parent process adds them.
     """
 
     seconds: float = 0.0
@@ -316,6 +318,8 @@ class LoadResult:
     figures: dict[str, float] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
     interrupted: bool = False
+    is_throttled: bool = False
+    intervals: list[dict[str, float]] = field(default_factory=list)
     watched_until: float = 0.0
     # For a probe: (monotonic time of an acknowledgement, how long it took).
     series: list[tuple[float, float]] = field(default_factory=list)

@@ -121,6 +121,11 @@ def read_answer(frame: memoryview, at: int) -> tuple[int, int]:
     return error, offset
 
 
+def is_throttled(frame: memoryview) -> bool:
+    """Whether a Produce response has a throttle time, which comes before its empty list of tags."""
+    return bool(_INT32.unpack_from(frame, len(frame) - 5)[0])
+
+
 def fetch_frame(
     topic: str,
     offsets: dict[int, int],

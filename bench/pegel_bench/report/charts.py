@@ -14,6 +14,7 @@ from pegel_bench.report.figures import (
     GAP,
     HEADLINE,
     LIMITED_P99,
+    MEGABYTES,
     OFFERED,
     P50,
     P99,
@@ -31,6 +32,10 @@ _LOAD_TITLES = {
     P99: "p99 until the acknowledgement",
     CONSUMED_P50: "Median until a consumer has a record",
     CONSUMED_P99: "p99 until a consumer has a record",
+}
+_OVER_TIME = {
+    MEGABYTES: "Throughput in each interval",
+    P50._replace(name="mean_ms"): "Mean latency in each interval",
 }
 _WITH_PERCENTILES = ("latency", "end-to-end", "impaired")
 
@@ -64,6 +69,8 @@ def charts(report: Report, rows: Sequence[Row], *, with_bars: bool) -> list[str]
         found += _bars(report, rows)
     if workload == "failover":
         found += _timelines(report, rows)
+    else:
+        found += _over_time(report, rows)
     return found
 
 
@@ -196,6 +203,29 @@ def _percentiles(report: Report, rows: Sequence[Row]) -> Iterator[str]:
                 yield _chart(
                     figure, title, about, _legend(report, series) + svg.curves(lines, x, y)
                 )
+
+
+def _over_time(report: Report, rows: Sequence[Row]) -> Iterator[str]:
+    """Throughput and latency in the course of each round, so that a stall can be seen."""
+    for about, alike in _split(rows, lambda row: case_words(row.case, "acks")).items():
+        for figure, title in _OVER_TIME.items():
+            points = {
+                id(row): [
+                    (one["start_s"] + one["seconds"], one[figure.name])
+                    for one in row.intervals
+                    if figure.name in one
+                ]
+                for row in alike
+            }
+            drawn = [row for row in alike if len(points[id(row)]) > 1]
+            lines = [svg.Curve(points[id(row)], *_style(report, row), []) for row in drawn]
+            if values := [value for line in lines for _, value in line.points if value]:
+                x = svg.linear_axis("seconds", [line.points[-1][0] for line in lines])
+                axis = svg.logarithmic_axis if figure.less_is_better else svg.linear_axis
+                legend = _legend(report, _split(drawn, lambda row: _mode_and_target(report, row)))
+                drawing = legend + svg.curves(lines, x, axis(figure.unit, values))
+                over_time = figure._replace(name=f"{figure.name}_over_time")
+                yield _chart(over_time, title, about, drawing)
 
 
 def _sweep(report: Report, rows: Sequence[Row]) -> Iterator[str]:

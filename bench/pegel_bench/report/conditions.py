@@ -37,8 +37,9 @@ def _records(report: Report) -> Iterator[str]:
     else:
         size = _span(rows, "bytes_per_batch", lambda size: f"{float(f'{size / 1024:.3g}'):,g}")
         yield f"batches of {records} records ({size} KiB)"
-    if codecs := sorted({row.compression for row in rows} - {"none"}):
-        ratio = _span(rows, "compression_ratio", lambda ratio: f"{ratio:,.1f}")
+    if compressed := [row for row in rows if row.compression != "none"]:
+        codecs = sorted({row.compression for row in compressed})
+        ratio = _span(compressed, "compression_ratio", lambda ratio: f"{ratio:,.1f}")
         yield f"compressed {ratio} times with {' and '.join(codecs)}; sizes are before compression"
     else:
         yield "not compressed"
