@@ -100,11 +100,17 @@ class LoopThread:
             return threading.current_thread() is self.thread
         return threading.current_thread() is threading.main_thread() and self.loop.is_running()
 
-    def release_with(self, owner: object, client: AsyncClient) -> None:
-        """Close ``client``, and end the thread, once the program can no longer reach ``owner``."""
-        finalizer = weakref.finalize(owner, self._on_dropped, client)
+    def new_claim(self, client: AsyncClient) -> object:
+        """Return an object for the owner to keep. Once it is freed, ``client`` and the thread end.
+
+        The cycle collector ends weak references before it runs the finalizers of a cycle, and those
+        may still use the client. It does not track code objects, so this one is freed after them.
+        """
+        claim = compile("", "<claim on a client>", "exec")
+        finalizer = weakref.finalize(claim, self._on_dropped, client)
         finalizer.atexit = False
         self._forget_owner = finalizer.detach
+        return claim
 
     def _on_dropped(self, client: AsyncClient) -> None:
         """The garbage collector calls this, in any thread."""

@@ -124,8 +124,7 @@ class Portal(Caller):
         self._closing_threads: set[threading.Thread] = set()
         self._runner = LoopThread()
         self._loop = self._runner.loop
-        if client is not None:
-            self._runner.release_with(self, client)
+        self._claim = None if client is None else self._runner.new_claim(client)
 
     @property
     def foreign(self) -> bool:

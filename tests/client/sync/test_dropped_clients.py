@@ -98,3 +98,16 @@ pegel.Client(sys.argv[1])  # which is still closing at the end
         assert "1 record that nobody awaited" in ended.stderr
     else:
         assert (values_in(cluster), ended.stderr) == ([b"last"], "")
+
+
+def test_a_finalizer_that_is_collected_with_its_client_may_still_send(cluster):
+    class Sink:
+        def __del__(self):
+            self.producer.send("t", b"last but one")
+            self.producer.send("t", b"last")
+
+    sink, (client, runner) = Sink(), _client(cluster)
+    sink.producer, sink.cycle = client.producer(), sink
+    del sink, client
+    _wait_for_release(cluster, runner)
+    assert values_in(cluster) == [b"last but one", b"last"]
