@@ -8,6 +8,8 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from queue import Empty, SimpleQueue
 
+from pegel.runtime.threads import sparing_pools
+
 # The most syncs that one caller has in progress. All callers share twice as many threads, so a
 # long round of background work leaves enough threads for the syncs that producers wait for.
 SYNCS_AT_ONCE = 64
@@ -52,7 +54,7 @@ class SyncThreads:
     exits, and a thread may hang in a sync for ever.
 
     Syncs only take longer with fewer threads, while other work cannot do without its thread. So a
-    pool that meets the process's limit gives half of its threads back.
+    pool gives half of its threads back when it, or other work, meets the process's limit.
     """
 
     def __init__(self) -> None:
@@ -62,6 +64,7 @@ class SyncThreads:
         self._idle = 0  # the threads for which no round is queued
         self._threads_max = 0
         self._rounds_held_back = 0
+        sparing_pools.add(self)
 
     def run(self, syncs: Sequence[Callable[[], None]]) -> list[Exception | None]:
         """See ``Disk.sync_together``. The caller works too, so it never waits for a free thread."""
@@ -82,6 +85,11 @@ class SyncThreads:
         current.finished.wait()
         return current.errors
 
+    def give_back(self) -> None:
+        with self._lock:
+            if self._threads:
+                self._hold_back()
+
     def _grow(self, wanted: int) -> None:
         """Start threads until ``wanted`` are idle. The caller holds the lock."""
         try:
@@ -90,8 +98,12 @@ class SyncThreads:
                 self._threads += 1
                 self._idle += 1
         except RuntimeError:
-            self._threads_max, self._rounds_held_back = self._threads // 2, ROUNDS_HELD_BACK
-            self._shrink()
+            self._hold_back()
+
+    def _hold_back(self) -> None:
+        """Halve the pool for a while. The caller holds the lock."""
+        self._threads_max, self._rounds_held_back = self._threads // 2, ROUNDS_HELD_BACK
+        self._shrink()
 
     def _shrink(self) -> None:
         """End idle threads beyond the maximum. The caller holds the lock."""

@@ -9,11 +9,12 @@ from __future__ import annotations
 import asyncio
 import logging
 import threading
+import weakref
 from collections.abc import Callable
 from concurrent.futures import Future
 from contextvars import copy_context
 from functools import partial
-from typing import Generic, TypeVar, TypeVarTuple
+from typing import Generic, Protocol, TypeVar, TypeVarTuple
 
 from pegel.runtime.clock import RealClock
 from pegel.runtime.limited_log import LimitedLog
@@ -29,12 +30,23 @@ _POOL_RETRY_MAX = 2.0
 _log = LimitedLog(logging.getLogger("pegel.threads"), RealClock())
 
 
+class Pool(Protocol):
+    def give_back(self) -> None:
+        """End some threads, because other work cannot start one."""
+
+
+# The pools that can do with fewer threads.
+sparing_pools: weakref.WeakSet[Pool] = weakref.WeakSet()
+
+
 def _is_at_limit(error: RuntimeError) -> bool:
     """Python raises the same class for a closed pool and during its exit, which do not pass."""
     return "can't start new thread" in str(error)
 
 
-def _warn(name: str) -> None:
+def _on_refused(name: str) -> None:
+    for pool in list(sparing_pools):
+        pool.give_back()
     _log.warning(
         "the thread %s cannot start now, and its work waits; if this repeats, raise the limit for "
         "threads (TasksMax, --pids-limit or ulimit -u)",
@@ -52,7 +64,7 @@ def try_start(
     except RuntimeError as error:
         if not _is_at_limit(error):
             raise
-        _warn(name)
+        _on_refused(name)
         return None
     return thread
 
@@ -93,7 +105,7 @@ def _try_submit(call: _Once[T]) -> asyncio.Future[T] | None:
     except RuntimeError as error:
         if not _is_at_limit(error):
             raise
-        _warn("of the event loop's pool")
+        _on_refused("of the event loop's pool")
         return None
 
 

@@ -163,3 +163,16 @@ def test_syncs_leave_half_of_the_threads_to_others_and_grow_again_later(limit, m
     limit.most = 100
     disk.sync_together([sync] * 50)
     assert limit.alive() >= 15
+
+
+def test_syncs_that_have_just_fitted_give_threads_back_for_other_work(limit):
+    limit.most, pool = 4, sync_threads.SyncThreads()
+    pool.run([Mock()] * 5)
+    assert (limit.alive(), limit.refused) == (4, 0)
+
+    def starts_between_syncs():
+        wait_until(lambda: pool._idle == pool._threads)  # so the pool itself is never refused
+        assert pool.run([Mock()] * 5) == [None] * 5
+        return try_start(Mock(), "other")
+
+    wait_until(starts_between_syncs, "other work has its thread")
