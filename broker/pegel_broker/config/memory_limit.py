@@ -19,8 +19,8 @@ _DIVISORS = {
 }
 # What a node needs without any replica, and for each replica that is written and read. Both include
 # the peaks of a failover and of a start; dev/campaigns/small_site/full.py measures them.
-_NODE_BYTES = 56_000_000
-_REPLICA_BYTES = 20_000
+_NODE_BYTES = 64_000_000
+_REPLICA_BYTES = 16_000
 
 
 def memory_limit(root: Path = Path("/")) -> int | None:
