@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from grafana.queries import RATE, Query
+from grafana.queries import ONE_CLUSTER, RATE, SOME_CLUSTERS, Query
 
 Json = dict[str, Any]
 DATASOURCE: Json = {"type": "prometheus", "uid": "${datasource}"}
@@ -320,7 +320,8 @@ def dashboard_json(board: Dashboard, others: Sequence[Dashboard] = ()) -> Json:
         is_folded = panels and panels[-1].get("collapsed")
         (panels[-1]["panels"] if is_folded else panels).append(panel_json(item, number, x, y))
         x, height = x + item.width, max(height, item.height)
-    by_job = f'{board.probe}{{cluster=~"$cluster",job=~"$job"}}'
+    cluster = SOME_CLUSTERS if board.outlives_job else ONE_CLUSTER
+    by_job = f'{board.probe}{{{cluster},job=~"$job"}}'
     variables = [
         {
             "type": "datasource",
@@ -341,7 +342,7 @@ def dashboard_json(board: Dashboard, others: Sequence[Dashboard] = ()) -> Json:
         _variable(
             "job",
             "Job",
-            f'label_values({board.probe}{{cluster=~"$cluster"}}, job)',
+            f"label_values({board.probe}{{{cluster}}}, job)",
             board.outlives_job,
         ),
         _variable("instance", "Instance", f"label_values({by_job}, instance)"),

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-# What the variables of every dashboard select.
-NODES = 'cluster=~"$cluster",job=~"$job",instance=~"$instance"'
-CLUSTER = 'cluster=~"$cluster",job=~"$job"'
+# What the variables of every dashboard select. Grafana escapes a value for a regular expression
+# only if its variable can have several, so the one cluster is compared as plain text.
+ONE_CLUSTER, SOME_CLUSTERS = 'cluster="$cluster"', 'cluster=~"$cluster"'
+CLUSTER = f'{ONE_CLUSTER},job=~"$job"'
+NODES = f'{CLUSTER},instance=~"$instance"'
 RATE = "[$__rate_interval]"
 USER_TOPICS = 'topic!~"__.*"'
 SAME_NODE = "on (cluster, job, instance)"

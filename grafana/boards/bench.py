@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from grafana.panels import RECORDS, Dashboard, Panel, Row, side_by_side, tile
-from grafana.queries import NODES as N
-from grafana.queries import (
-    RATE,
-    q,
-)
+from grafana.queries import NODES, ONE_CLUSTER, RATE, SOME_CLUSTERS, q
 
+N = NODES.replace(ONE_CLUSTER, SOME_CLUSTERS)
 _LAST_RUN = f"topk(1, last_over_time(pegel_bench_start_time_seconds{{{N}}}[1d]))"
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 _VARIABLES = {
+    'cluster="$cluster"': 'cluster=~".+"',
     "$cluster": ".+",
     "$job": ".+",
     "$instance": ".+",

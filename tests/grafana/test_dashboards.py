@@ -179,11 +179,13 @@ def test_every_metric_in_an_expression_is_declared() -> None:
 
 def test_every_selector_uses_the_dashboard_variables() -> None:
     for board, panel in _panels():
+        # Grafana does not escape a single value, and a cluster's name may have a + or a bracket.
+        matches = "=~" if board.outlives_job else "="
         variables = {"cluster", "job", "instance", *(name for name, _, _ in board.extra)}
         for query in panel.queries:
             for selector in re.findall(r"\b[a-z]+(?:_[a-z0-9_]+)?\{([^}]*)\}", query.expr):
                 assert 'job=~"$job"' in selector, f"{board.title}: {panel.title}"
-                assert 'cluster=~"$cluster"' in selector, f"{board.title}: {panel.title}"
+                assert f'cluster{matches}"$cluster"' in selector, f"{board.title}: {panel.title}"
             used = set(re.findall(r"\$([a-z_]+)", query.expr)) - {"__rate_interval"}
             assert used <= variables, f"{board.title}: {panel.title}: {used - variables}"
 

@@ -193,6 +193,20 @@ groups:
 
   - name: pegel-warning
     rules:
+      # Records with old timestamps use up the retention at once, so the group must be late too.
+      - alert: PegelGroupNearRetention
+        expr: |
+          max by (cluster, job, group, topic) (pegel_group_retention_used_ratio) > 0.5
+          and max by (cluster, job, group, topic) (pegel_group_waiting_seconds) > 30
+        for: 1m
+        keep_firing_for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Group {{ $labels.group }} is behind by {{ $value | humanizePercentage }} of what {{ $labels.topic }} retains'
+          description: 'From 100 % on, records are deleted before the group has read them.'
+          runbook: docs/runbook.md#pegelgroupnearretention
+
       - alert: PegelDiskFillsIn4Hours
         expr: |
           predict_linear(pegel_log_dir_free_bytes[1h], 4 * 3600) < 0

@@ -323,6 +323,26 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelGroupLostRecords",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelGroupNearRetention
+    interval: 15s
+    input_series:
+      - series: 'pegel_group_retention_used_ratio{cluster="c",job="pegel",instance="a",group="g",topic="t"}'
+        values: '0.4x79 0.6x119 stale _x200'
+      - series: 'pegel_group_waiting_seconds{cluster="c",job="pegel",instance="a",group="g",topic="t"}'
+        values: '50x400'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelGroupNearRetention",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
   - name: PegelDiskFillsIn4Hours
     interval: 15s
     input_series:

@@ -7,6 +7,7 @@ import contextlib
 import resource
 import socket
 import ssl
+import struct
 import subprocess
 import sys
 import threading
@@ -17,6 +18,7 @@ from pathlib import Path
 
 import pegel
 from pegel.errors import ProducerFencedError
+from pegel.protocol.api_keys import ApiKey
 from pegel.runtime.parsing.addresses import parse_address
 from pegel.testing import LocalCluster
 from tests.grafana.load import TOPIC
@@ -343,7 +345,9 @@ def test_a_transaction_stays_open(trial: Trial, stage: Scene) -> None:
 @tries(
     "PegelRebalanceStorm",
     look={
-        "pegel groups list": r"^restless +\w+",
+        "topk(5, sum by (group) (increase(pegel_group_rebalances_by_group_total[10m])))": (
+            r'group="restless"} [1-9]'
+        ),
         "increase(pegel_group_heartbeat_expirations_total[10m])": r"} 0$",
     },
 )
@@ -366,6 +370,7 @@ def test_members_join_and_leave_repeatedly(trial: Trial, stage: Scene, tmp_path:
     "PegelFileDescriptors",
     look={
         "pegel_connections": r'listener="client"} [1-9]\d{2}',
+        "topk(5, sum by (client, user, host) (pegel_client_connections))": r'"leaky".*} 310',
         "ls /proc/PID/fd | wc -l": r"^[1-9]\d{2}$",
         "ss -Htn sport = :9092": r"^ESTAB",
     },
@@ -384,7 +389,10 @@ def test_connections_are_not_closed(trial: Trial, stage: Scene) -> None:
     soft, hard = resource.prlimit(pid, resource.RLIMIT_NOFILE)
     resource.prlimit(pid, resource.RLIMIT_NOFILE, (400, hard))
     sockets = [socket.create_connection((host, int(port))) for _ in range(310)]
+    api_versions = struct.pack(">hhih", ApiKey.API_VERSIONS, 0, 1, 5) + b"leaky"
     try:
+        for one in sockets:
+            one.sendall(struct.pack(">i", len(api_versions)) + api_versions)
         trial.fires()
         trial.look()
         for item in trial.declared.do:
@@ -439,6 +447,35 @@ def test_retention_deletes_unread_records(trial: Trial, tmp_path: Path) -> None:
         trial.sees("pegel cluster health", "lost up to 90")
         trial.do("pegel topics")
         trial.do("pegel groups")
+        trial.clears()
+
+
+@tries(
+    "PegelGroupNearRetention",
+    look={DESCRIBE: r"brief +0 .* 90", EXPLAIN: "no members"},
+    do={"pegel topics alter TOPIC --set retention.ms=-1": "^altered"},
+)
+def test_retention_will_delete_unread_records(trial: Trial, tmp_path: Path) -> None:
+    """Neither a group that keeps up nor one that is behind on a compacted topic is in danger."""
+    with (
+        LocalCluster(brokers=1, settings=SETTINGS) as cluster,
+        watched(tmp_path, cluster) as stack,
+        pegel.Client(cluster.bootstrap) as client,
+    ):
+        trial.on(Scene(cluster, stack))
+        trial.names(1, TOPIC="brief", GROUP=GROUP)
+        for topic, policy in ("brief", "delete"), ("compacted", "compact"):
+            config = {"retention.ms": 70_000, "cleanup.policy": policy}
+            client.create_topic(topic, partitions=1, config=config)
+            client.send_many(topic, [b"x"] * 100, keys=[b"key"] * 100)
+            client.admin.alter_group_offsets(GROUP, {(topic, 0): 10})
+        client.admin.alter_group_offsets("keeps-up", {("brief", 0): 100})
+        trial.fires(120)
+        (only,) = stack.query('ALERTS{alertname="PegelGroupNearRetention"}')
+        assert {GROUP, "brief"} <= set(only["metric"].values())
+        assert not stack.query("pegel_group_lost_records")
+        trial.look()
+        trial.do("pegel topics")
         trial.clears()
 
 

@@ -60,7 +60,7 @@ def _strand(scene: Scene, topic: str) -> tuple[int, int]:
 @tries(
     "PegelOfflinePartitions",
     look={
-        DESCRIBE: r"^ +0 +none .*{N}",
+        HEALTH: r"^unavailable[\s\S]*broker {N}",
         "pegel explain TOPIC PARTITION": r"{TOPIC}-0 has no leader.*{N}",
     },
     do={SERVE: "ready"},

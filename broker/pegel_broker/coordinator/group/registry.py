@@ -29,6 +29,11 @@ def state_of(group: Group) -> str:
     return group.state.value if isinstance(group, ClassicGroup) else group.state
 
 
+def generation_of(group: Group) -> int:
+    """Return the number that each rebalance increases: the generation, or the group epoch."""
+    return group.generation if isinstance(group, ClassicGroup) else group.epoch
+
+
 def exists(group: Group | None) -> bool:
     if isinstance(group, ModernGroup):
         return not group.is_deleted

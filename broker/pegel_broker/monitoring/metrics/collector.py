@@ -19,6 +19,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime.version import current_version
 from pegel.security.acl.rules import Resource
 from pegel_broker.config.memory_limit import memory_limit
+from pegel_broker.coordinator.group.registry import generation_of
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.monitoring.metrics import declared as d
@@ -327,7 +328,10 @@ def _groups(node: NodeComponents) -> Iterator[Reading]:
     waiting, read_rates = (known.waiting, known.read_rates) if known else ({}, {})
     yield d.group_read_rate, read_rates.items()
     yield d.group_lost, known.lost.items() if known else ()
+    yield d.group_retention_used, known.retention_used.items() if known else ()
     yield by_label(d.group_members, members.items())
+    shown = known.shown if known else {}
+    yield by_label(d.group_rebalances, [(name, generation_of(one)) for name, one in shown.items()])
     yield d.group_offsets, [(key, found.offsets) for key, found in progress.items()]
     yield d.group_partition_lag_max, [(key, found.lag_max) for key, found in progress.items()]
     yield d.group_lag, [(key, lag.records) for key, lag in lags.items()]

@@ -175,6 +175,9 @@ client_received = BROKER.gauge(
     "client_received_bytes_per_second", "Bytes of a client's requests.", *_CLIENT
 )
 client_sent = BROKER.gauge("client_sent_bytes_per_second", "Bytes sent to a client.", *_CLIENT)
+client_connections = BROKER.gauge(
+    "client_connections", "Open connections of a client that have carried a request.", *_CLIENT
+)
 
 BROKER.begin("quota")
 quota_counters = BROKER.counters(ThrottleCounters, "quota")
@@ -359,6 +362,14 @@ group_lost = BROKER.gauge(
     "group",
     "topic",
 )
+group_retention_used = BROKER.gauge(
+    "group_retention_used_ratio",
+    "How much of `retention.ms` or `retention.bytes` a group's unread records take, in the worst "
+    "partition; from 1 on they may be deleted. Absent if nothing is unread, or if the topic is "
+    "only compacted. The size is estimated, and only where the coordinator has a replica.",
+    "group",
+    "topic",
+)
 group_read_rate = BROKER.gauge(
     "group_read_records_per_second",
     "How fast a group's offsets have advanced lately. A rewind counts as 0.",
@@ -378,6 +389,11 @@ group_offsets = BROKER.gauge(
     "topic",
 )
 group_members = BROKER.gauge("group_members", "Members of a group whose lag is exported.", "group")
+group_rebalances = BROKER.counter(
+    "group_rebalances_by_group_total",
+    "Rebalances of a group whose lag is exported: its generation, or its epoch.",
+    "group",
+)
 group_catch_up = BROKER.gauge(
     "group_catch_up_seconds",
     "Time until the group has caught up at its present speed; absent if its lag does not shrink.",

@@ -41,12 +41,12 @@ from pegel_broker.monitoring.metrics.group_positions import (
     Key,
     Ranking,
 )
+from pegel_broker.monitoring.metrics.group_retention import retention_of
 from pegel_broker.quota.exempt import watcher_id
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Follower
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.security.sasl.sasl import BrokerCredentials
-from pegel_controller.config import topic_value
 
 _log = logging.getLogger("pegel.broker")
 
@@ -62,8 +62,6 @@ MAX_SERIES = 1_000
 MAX_TIMESTAMPS = 20
 # Groups without members share the lane of the running groups, up to this many partitions.
 _IDLE_PARTITIONS = 2_000
-# With retention.bytes, records of any age are deleted. A group that keeps up has none this old.
-_BEHIND_SECONDS = 60.0
 # The event loop handles other work after this many offsets.
 _SLICE = 500
 _TIMEOUT = 3.0
@@ -95,25 +93,6 @@ class OffsetProgress(NamedTuple):
 
     offsets: int
     lag_max: int
-
-
-class _Retention(NamedTuple):
-    """A topic's limits for the age of its records and the size of each partition."""
-
-    seconds: float
-    size_bytes: int | None
-
-    def kept_for(self, replica: LocalReplica | None) -> float:
-        """Return the age in seconds at which retention may delete a partition's records.
-
-        The limit for the size leaves a log about that large. So a much smaller log was trimmed by
-        an application instead, which usually deletes what it has read.
-        """
-        if self.size_bytes is None:
-            return self.seconds
-        if replica is not None and replica.in_sync and replica.log.size_bytes < self.size_bytes / 2:
-            return self.seconds
-        return min(self.seconds, _BEHIND_SECONDS)
 
 
 @dataclass(slots=True)
@@ -149,7 +128,10 @@ class GroupLag:
         self.waiting: dict[Key, Lag] = {}
         self.read_rates: dict[Key, float] = {}  # likewise, in records per second
         self.lost: dict[Key, int] = {}  # likewise, only for groups that have lost records
+        # Likewise, only for groups with unread records that retention will delete.
+        self.retention_used: dict[Key, float] = {}
         self.members: dict[str, int] = {}  # likewise, by group
+        self.shown: dict[str, Group] = {}  # likewise
         self.dropped = 0
         self._world = world
         self._replicas = replicas
@@ -220,7 +202,8 @@ class GroupLag:
         self._speeds.keep(chosen)
         self._losses.keep(chosen)
         self._first_ends = {key: ends for key, ends in self._first_ends.items() if key in chosen}
-        self.members = {one.group.group_id: len(one.group.members) for one in chosen.values()}
+        self.shown = {one.group.group_id: one.group for one in chosen.values()}
+        self.members = {name: len(group.members) for name, group in self.shown.items()}
 
     async def _choose(self) -> dict[Key, GroupTopic]:
         ranking = Ranking(self._replicas.image, self._further, MAX_SERIES)
@@ -296,12 +279,16 @@ class GroupLag:
 
         lags, progress = _only(self.lags, others), _only(self.progress, others)
         waiting, lost = _only(self.waiting, others), _only(self.lost, others)
+        retention_used = _only(self.retention_used, others)
         for key, partitions in committed.items():
             found = unread(key, partitions)
             complete = len(found) == len(partitions)
             certain = self._note_losses(clock, topics[key], partitions, watermarks, found)
             if records := sum(one.records for one in self._losses.of(key).values()):
                 lost[key] = records
+            behind = {n: one for n, one in found.items() if one.records and n in certain}
+            if behind and (used := self._retention_used(key[1], behind, watermarks)):
+                retention_used[key] = used
             if lag := _sum_up(found.values(), complete=complete):
                 if complete:  # otherwise, missing partitions would look like progress
                     deleted = records + behind_start(_positions(key, partitions), watermarks)
@@ -316,6 +303,7 @@ class GroupLag:
                 waiting[key] = lag
             await self._give_way(len(found))
         self.lags, self.progress, self.waiting, self.lost = lags, progress, waiting, lost
+        self.retention_used = retention_used
 
     def _note_losses(
         self,
@@ -330,7 +318,8 @@ class GroupLag:
         topic = self._replicas.image.topics_by_name.get(key[1])
         with_commit = {number for number, offset in committed.items() if offset != NO_COMMIT}
         self._losses.keep_partitions(key, topic.topic_id if topic else None, with_commit)
-        now, retention, waiting = self._now(), self._retention(key[1]), {}
+        retention = retention_of(self._replicas.image, key[1], self._static)
+        now, waiting = self._now(), {}
         for number, unread in found.items():
             tp = TopicPartition(key[1], number)
             offset, start = committed[number], watermarks[tp].start
@@ -344,12 +333,17 @@ class GroupLag:
                 waiting[number] = unread._replace(written_at=since)
         return waiting
 
-    def _retention(self, topic: str) -> _Retention:
-        ms = topic_value(self._replicas.image, topic, "retention.ms", self._static)
-        size = topic_value(self._replicas.image, topic, "retention.bytes", self._static)
-        assert isinstance(ms, int)
-        assert isinstance(size, int)
-        return _Retention(ms / 1000 if ms >= 0 else math.inf, size if size >= 0 else None)
+    def _retention_used(
+        self, topic: str, unread: Mapping[int, Unread], logs: Mapping[TopicPartition, Watermarks]
+    ) -> float:
+        """Return the highest ``Retention.used``. Only a local replica tells a log's size."""
+        retention, most = retention_of(self._replicas.image, topic, self._static), 0.0
+        for number, records in unread.items():
+            replica = self._replicas.replica(topic, number)
+            size = replica.log.size_bytes if replica is not None and replica.in_sync else 0
+            log = logs[TopicPartition(topic, number)]
+            most = max(most, retention.used(records, log, size, self._now()))
+        return most
 
     # -- log start offsets and high watermarks
 

@@ -1,6 +1,6 @@
-"""The busiest and the most refused clients.
+"""The busiest and the most refused clients, and those with the most connections.
 
-These metrics are rates, not counters: a client has series only while it is among the first, and
+Traffic is shown as rates, not counters: a client has series only while it is among the first, and
 Prometheus could not compute the rate of a series that has just appeared.
 """
 
@@ -51,3 +51,5 @@ class TopClients:
             ]
             top = nlargest(d.TOP_CLIENTS, added)
             yield metric, [(key, count / seconds) for count, key in top if count]
+        top = nlargest(d.TOP_CLIENTS, [(client.connections, client.key) for client in totals])
+        yield d.client_connections, [(key, count) for count, key in top if count]

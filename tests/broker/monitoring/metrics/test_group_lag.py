@@ -26,6 +26,7 @@ from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.monitoring.metrics import group_lag
 from pegel_broker.monitoring.metrics.group_lag import INTERVAL, GroupLag, Lag, OffsetProgress
 from pegel_broker.replication.results import PartitionProduceResult
+from pegel_controller.metadata import RESOURCE_TOPIC
 from pegel_controller.metadata import records as r
 from pegel_controller.rpc import messages as m
 
@@ -307,3 +308,27 @@ async def test_finished_groups_do_not_delay_the_lag_of_others(monkeypatch) -> No
             lag._old.due = 0
             await lag.look()
             assert all(one.records for one in lag.lags.values())
+
+
+@pytest.mark.parametrize(
+    ("config", "used"),
+    [
+        ({"retention.ms": 48_000}, LATER / 48),
+        ({"retention.ms": 48_000, "cleanup.policy": "compact,delete"}, LATER / 48),
+        ({"retention.ms": 48_000, "cleanup.policy": "compact"}, None),
+        ({"retention.ms": -1}, None),
+        ({"retention.ms": -1, "retention.bytes": 1000}, 6 * 69 / 1000),
+    ],
+)
+async def test_unread_records_use_up_the_retention(config, used) -> None:
+    async with Replicas(1) as replicas:
+        replicas.create(1)
+        replicas.tell()
+        for _ in range(8):
+            await replicas.produce(1, b"x")
+        replicas.commit(r.ConfigRecord(RESOURCE_TOPIC, TOPIC, k, str(v)) for k, v in config.items())
+        replicas.tell()
+        async with _coordinator(replicas.members[1], {"behind": {0: 2}, "done": {0: 8}}) as lag:
+            await lag.look()
+            expected = {("behind", TOPIC): used} if used else {}
+            assert lag.retention_used == pytest.approx(expected)

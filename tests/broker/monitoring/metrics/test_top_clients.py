@@ -116,3 +116,13 @@ async def test_a_broker_that_checks_its_links_causes_no_errors():
 
         await LinkChecks._check(SimpleNamespace(_ask=ask, unanswered=set()), 1)
         assert codes == [0]
+
+
+def test_the_clients_with_the_most_open_connections_are_listed():
+    table = ClientTable()
+    for number in range(1, 31):
+        for _ in range(number):
+            table.attach(f"app-{number}")
+    for client in [table.attach("gone") for _ in range(100)]:
+        table.detach(client)
+    assert ranking(table, d.client_connections) == {f"app-{n}": n for n in range(21, 31)}
