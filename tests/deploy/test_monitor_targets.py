@@ -1,9 +1,11 @@
 """Whom ``pegel monitor`` scrapes, and where its alerts go."""
 
+import pytest
 import yaml
 
 from pegel_broker.local_cluster.layout import BOTH, OBSERVER, Layout, NodeLayout
-from pegel_deploy.monitor import configuration, discovery
+from pegel_deploy.monitor import configuration, discovery, own_rules
+from pegel_deploy.monitor.processes import MonitorError
 
 
 def test_a_removed_broker_is_scraped_only_while_it_votes(tmp_path, monkeypatch):
@@ -20,3 +22,25 @@ def test_an_alertmanager_may_have_tls_and_a_path():
     assert yaml.safe_load(configuration.prometheus_yml(targets))["alerting"]["alertmanagers"] == [
         {"static_configs": [{"targets": ["[::1]:5"]}], "scheme": "https", "path_prefix": "/alerts"}
     ]
+
+
+RULE = "groups: [{name: größe, rules: []}]\n"
+
+
+def test_own_rules_are_read_however_they_were_saved_and_loaded_beside_pegels(tmp_path):
+    for name, encoding in ("a.yml", "utf-8-sig"), ("alerts.YAML", "utf-16"), (".a.yml", "cp1252"):
+        (tmp_path / name).write_text(RULE, encoding)
+    (tmp_path / "notes.txt").write_text("no rules")
+    rules = own_rules.read(tmp_path)
+    assert rules == {"a.yml": RULE, "alerts.YAML": RULE}
+    files = configuration.compose_files(configuration.Targets([], rules=rules), desktop=True)
+    assert files["prometheus/pegel-rules/a.yml"] == RULE
+    loaded = yaml.safe_load(files[configuration.PROMETHEUS_FILE])["rule_files"]
+    assert loaded == ["rules/*.yml", "pegel-rules/*"]
+
+
+def test_own_rules_in_another_encoding_are_refused_and_none_are_needed(tmp_path):
+    assert own_rules.read(tmp_path / "missing") == {}
+    (tmp_path / "a.yml").write_text(RULE, "cp1252")
+    with pytest.raises(MonitorError, match=r"a\.yml is not UTF-8"):
+        own_rules.read(tmp_path)

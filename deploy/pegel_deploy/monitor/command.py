@@ -28,7 +28,7 @@ from pegel.runtime.free_ports import Ports
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import parse_address, write_address
 from pegel_broker.local_cluster import layout
-from pegel_deploy.monitor import configuration, discovery
+from pegel_deploy.monitor import configuration, discovery, own_rules
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
 from pegel_deploy.monitor.stack import (
@@ -164,6 +164,7 @@ def monitor(
 
     Grafana and Alertmanager are started if they are installed; if one fails, the others go on. All
     run until Ctrl-C, and keep no data without --history. Brokers that join are monitored too.
+    Your own rules are read from pegel-rules/*.yml in the current directory.
 
     \b
     pegel monitor                              for this directory's `pegel up`
@@ -193,9 +194,10 @@ def monitor(
         )
     else:
         cluster = _local_cluster(Path(data_dir))
-    cluster = replace(
-        cluster, targets=replace(cluster.targets, apps=apps, alertmanager=own_alertmanager)
+    targets = replace(
+        cluster.targets, apps=apps, alertmanager=own_alertmanager, rules=own_rules.read()
     )
+    cluster = replace(cluster, targets=targets)
     if compose:
         desktop = docker == "desktop" if docker else _has_docker_desktop()
         _write_compose(compose, cluster.targets, desktop, ports, history)
@@ -315,6 +317,7 @@ def _run(cluster: Cluster, ports: Mapping[str, int], history: Path | None = None
             echo(f"{'nodes':<14}{', '.join(f'http://{n}/' for n in cluster.targets.nodes)}")
             for name, where in Stack(processes, folder, ports, free, history).start(cluster):
                 echo(f"{name:<14}{where}")
+            echo(f"{'own rules':<14}{own_rules.described(cluster.targets.rules)}")
             echo("Ctrl-C stops the monitoring")
             nodes = discovery.Discovery(folder, cluster.targets.nodes, cluster.find_nodes)
             for message in processes.watch(needed="Prometheus", chore=nodes.refresh):

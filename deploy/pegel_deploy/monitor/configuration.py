@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from urllib.parse import urlsplit
 
 from pegel.runtime.parsing.addresses import parse_address
 from pegel_deploy.files import packaged
-from pegel_deploy.monitor import grafana_settings
+from pegel_deploy.monitor import grafana_settings, own_rules
 
 BENCH = "localhost:9310"
 PORTS = {"prometheus": 9090, "grafana": 3000, "alertmanager": 9393, "exporter": 9308}
@@ -57,6 +57,7 @@ class Targets:
         apps: programs that serve the metrics of Pegel's client.
         alertmanager: may also be a URL.
         login: the user and password for nodes that require authentication.
+        rules: the text of the user's own rule files, by name.
     """
 
     nodes: Sequence[str]
@@ -65,6 +66,7 @@ class Targets:
     benches: Sequence[str] = (BENCH,)
     alertmanager: str | None = None
     login: tuple[str, str] | None = None
+    rules: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,11 +85,12 @@ def nodes_json(nodes: Sequence[str]) -> str:
 
 def prometheus_yml(targets: Targets, *, discovers: bool = False) -> str:
     """With ``discovers``, Prometheus takes the nodes from ``NODES_FILE`` whenever that changes."""
+    own = f", {own_rules.FOLDER}/*" if targets.rules else ""
     lines = [
         "global:",
         "  scrape_interval: 5s",
         "  evaluation_interval: 5s",
-        "rule_files: [rules/*.yml]",
+        f"rule_files: [rules/*.yml{own}]",
     ]
     if targets.alertmanager is not None:
         lines += ["alerting:", "  alertmanagers:", "    - static_configs:"]
@@ -127,6 +130,7 @@ def program_files(targets: Targets) -> dict[str, str]:
     files = {PROMETHEUS_FILE: prometheus_yml(targets), ALERTMANAGER_FILE: _ALERTMANAGER}
     if targets.login is not None:
         files[f"prometheus/{_PASSWORD_FILE}"] = targets.login[1]
+    files |= {f"prometheus/{own_rules.FOLDER}/{name}": text for name, text in targets.rules.items()}
     for folder in (
         "prometheus/rules",
         "dashboards",
@@ -166,6 +170,7 @@ def compose_files(
             benches=_from_desktop(targets.benches),
             alertmanager=targets.alertmanager and _url_from_desktop(targets.alertmanager),
             login=targets.login,
+            rules=targets.rules,
         )
     alertmanager = f"{'alertmanager' if desktop else 'localhost'}:{ports['alertmanager']}"
     files = program_files(replace(targets, alertmanager=targets.alertmanager or alertmanager))
@@ -262,5 +267,5 @@ def write(folder: Path, files: Mapping[str, str]) -> None:
         for parent in reversed(Path(name).parents[:-1]):
             (folder / parent).mkdir(exist_ok=True)
             (folder / parent).chmod(0o755)
-        (folder / name).write_text(text)
+        (folder / name).write_bytes(text.encode())
         (folder / name).chmod(0o644)
