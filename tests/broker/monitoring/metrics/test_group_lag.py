@@ -26,8 +26,8 @@ from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.monitoring.metrics import group_lag
 from pegel_broker.monitoring.metrics.group_lag import INTERVAL, GroupLag, Lag, OffsetProgress
 from pegel_broker.replication.results import PartitionProduceResult
-from pegel_controller.metadata import RESOURCE_TOPIC
 from pegel_controller.metadata import records as r
+from pegel_controller.metadata.image import RESOURCE_TOPIC
 from pegel_controller.rpc import messages as m
 
 # How many seconds after the records are written the lag is computed.
