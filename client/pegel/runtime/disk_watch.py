@@ -17,18 +17,24 @@ class WatchedQueue:
     """A ``DiskQueue`` that knows for how long it has been waiting for the disk.
 
     The wait begins anew with each call that returns, and with each report of ``disk_progress.py``.
+    If the queue's work ``may_wait``, the watch begins only with its first call: until then, the
+    queue may lack a thread, which says nothing about the disk.
     """
 
-    def __init__(self, queue: DiskQueue, now: Callable[[], float]) -> None:
+    def __init__(
+        self, queue: DiskQueue, now: Callable[[], float], *, may_wait: bool = False
+    ) -> None:
         self._queue = queue
         self._now = now
+        self._is_watched = not may_wait
         self._unfinished = 0
         # When the current wait began. It lies in the future while a large sync has extra time.
         self._since = 0.0
 
     def stalled_seconds(self) -> float:
         """Return for how long no operation has returned; 0 if the queue is idle."""
-        return max(0.0, self._now() - self._since) if self._unfinished else 0.0
+        is_waiting = self._unfinished and self._is_watched
+        return max(0.0, self._now() - self._since) if is_waiting else 0.0
 
     def submit(self, call: Callable[[], T]) -> asyncio.Future[T]:
         future: asyncio.Future[T] = asyncio.get_running_loop().create_future()
@@ -45,6 +51,8 @@ class WatchedQueue:
         self._queue.close()
 
     def _call(self, call: Callable[[], T]) -> T:
+        if not self._is_watched:
+            self._since, self._is_watched = self._now(), True
         try:
             return run_watched(call, self._extend)
         finally:

@@ -66,6 +66,18 @@ async def test_a_compaction_that_hangs_is_a_stall():
     assert manager.stalled_seconds() == 0
 
 
+async def test_a_compaction_that_gets_no_thread_is_no_stall():
+    harness, now, manager, _ = await started()
+    step = asyncio.ensure_future(Cleaner(harness.world, manager)._step(manager.stalled_seconds))
+    await asyncio.sleep(0)  # The step creates its queue.
+    harness.queues.hold("log-cleaner")
+    await drain()
+    now[0] += 60
+    assert manager.stalled_seconds() == 0
+    harness.queues.release("log-cleaner")
+    assert await step == 0
+
+
 async def test_a_write_that_keeps_lacking_a_file_descriptor_is_a_stall():
     harness, now, manager, log = await started()
 
@@ -99,6 +111,26 @@ async def test_a_large_save_gets_the_time_that_a_slow_disk_needs():
     log.roll(NOW)
     await drain()
     assert stalls == [0, 10, 20]
+
+
+async def test_a_save_gets_time_for_all_that_was_appended_since_the_previous_one(monkeypatch):
+    monkeypatch.setattr("pegel_broker.log.write.saving.TAIL_COST", SLOWEST_RATE)
+    harness, now, manager, log = await started(config(max_message_bytes=30_000_000))
+    log.checkpoints.saves.stop()
+    stalls = []
+
+    def take_long(call, path):
+        if call == "sync" and path.endswith(".log"):
+            now[0] += 20
+            stalls.append(round(manager.stalled_seconds()))
+
+    harness.disk.fault = take_long
+    for seconds in (5, 3):
+        log.append_as_leader(batch(size=seconds * SLOWEST_RATE), 0, NOW)
+        await settle(log)
+        log._writer.saver.save()
+        await drain()
+    assert stalls == [20 - 5, 20 - 3]
 
 
 async def test_each_operation_of_a_call_counts_by_itself_on_a_real_disk(tmp_path, monkeypatch):

@@ -237,8 +237,9 @@ class LogManager:
             await checkpoints.set_aside.remove(name)
 
     def new_queue(self, name: str) -> WatchedQueue:
-        """Return a queue for further work on the logs' files. It counts for ``stalled_seconds``."""
-        queue = WatchedQueue(self._world.new_disk_queue(name), self._world.clock.monotonic)
+        """Return a queue for work that no client waits for. It counts for ``stalled_seconds``."""
+        world = self._world
+        queue = WatchedQueue(world.new_disk_queue(name), world.clock.monotonic, may_wait=True)
         self._other_queues.append(queue)
         return queue
 

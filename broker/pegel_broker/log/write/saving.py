@@ -65,6 +65,7 @@ class SavePoint:
         unsaved: the index entries that are not in the segment's index files yet.
         aborted: the aborted transactions whose markers are in the segment.
         closes: whether the segment is full, so that nothing more is appended to it.
+        tail_bytes: how much this process has appended since the previous save point.
     """
 
     segment: Segment
@@ -74,9 +75,10 @@ class SavePoint:
     producers: FrozenProducers
     aborted: bytes
     closes: bool
+    tail_bytes: int
 
     @classmethod
-    def of(cls, state: LogState, *, closes: bool = False) -> SavePoint:
+    def of(cls, state: LogState, *, closes: bool = False, tail_bytes: int = 0) -> SavePoint:
         """Take a save point now.
 
         The save point must be written after all earlier ones, because its index entries count as
@@ -94,6 +96,7 @@ class SavePoint:
             producers=state.producers.store.freeze(),
             aborted=entries_from(state.aborted, active.base_offset),
             closes=closes,
+            tail_bytes=tail_bytes,
         )
 
     def write(
@@ -120,7 +123,10 @@ class SavePoint:
                 return
         elif self.size:
             if segment.synced < self.size:
-                expect_sync(min(self.size - segment.synced, TAIL_COST))
+                # On a slow disk, a tail grows far beyond ``TAIL_COST`` during the previous save.
+                # The sync also covers the batches that were written after this save point.
+                recent = max(self.tail_bytes, TAIL_COST) + segment.written - self.size
+                expect_sync(min(segment.written - segment.synced, recent))
                 yield [_ReopenedSegment(segment)]
             yield from save_unsaved(disk, segment, self.unsaved)
             yield from save_aborted(disk, segment, self.aborted)
@@ -140,7 +146,15 @@ class LogSaver:
         unwritten: the save points whose batches are not all written yet, oldest first.
     """
 
-    __slots__ = ("_checkpoints", "_due_at", "_on_saved", "_state", "_writing", "unwritten")
+    __slots__ = (
+        "_checkpoints",
+        "_due_at",
+        "_on_saved",
+        "_state",
+        "_tail_bytes",
+        "_writing",
+        "unwritten",
+    )
 
     def __init__(
         self,
@@ -153,6 +167,7 @@ class LogSaver:
         self._on_saved = on_saved
         # The saver considers a save again once the cost of recovering the tail reaches this value.
         self._due_at = 0
+        self._tail_bytes = 0
         self._writing: SavePoint | None = None  # the save that the background queue has begun
         self.unwritten: list[SavePoint] = []
 
@@ -171,6 +186,7 @@ class LogSaver:
             self._checkpoints.saves.request(self)
 
     def on_appended(self, size: int, batches: int) -> None:
+        self._tail_bytes += size
         self._state.tail_cost = cost = self._state.tail_cost + size + batches * BATCH_COST
         if cost >= self._due_at:
             self.consider()
@@ -202,8 +218,8 @@ class LogSaver:
         state = self._state
         if state.truncation is not None or state.offline is not None or state.deleted:
             return
-        self.unwritten.append(SavePoint.of(state, closes=closes))
-        state.tail_cost = 0
+        self.unwritten.append(SavePoint.of(state, closes=closes, tail_bytes=self._tail_bytes))
+        state.tail_cost = self._tail_bytes = 0
         self.consider()
         # Begin the save right away if all its batches are written already.
         self.on_written()
