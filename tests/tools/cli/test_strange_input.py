@@ -366,3 +366,13 @@ def test_only_a_missing_right_is_to_be_granted() -> None:
     code = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
     assert "`pegel rights allow`" in explain(broker_error(code, "it"))
     assert "`pegel rights allow`" not in explain(broker_error(code, "it", "wait for the upgrade"))
+
+
+@pytest.mark.process
+@pytest.mark.parametrize(("separator", "warns"), [("123", True), ("::", False), ("\\t", False)])
+async def test_a_separator_that_looks_like_a_key_gets_a_warning(separator, warns) -> None:
+    async with fake_cluster() as cluster:
+        cluster.add_topic("t")
+        code, _, err = await pegel(cluster, "produce", "t", "-K", separator, stdin=b"a123::\tb\n")
+    assert code == 0
+    assert ("to give the records this key, use --key" in err) == warns

@@ -70,13 +70,14 @@ def _with_tombstones(split: Split) -> Split:
 def _separator(context: click.Context, _option: click.Parameter, text: str | None) -> str | None:
     """Accept ``-k`` too, which other tools use for the key itself."""
     short: str | None = side_value(context, "short_separator")
-    if short is not None and any(map(str.isalnum, short.replace("\\t", ""))):
+    name, chosen = ("-k", short) if text is None else ("-K", text)
+    if chosen is not None and any(map(str.isalnum, chosen.replace("\\t", ""))):
         echo(
-            f"pegel: -k is --key-separator, so each line is cut at {short!r}; to give the records "
-            "this key, use --key",
+            f"pegel: {name} is --key-separator, so each line is cut at {chosen!r}; to give the "
+            "records this key, use --key",
             err=True,
         )
-    return short if text is None else text
+    return chosen
 
 
 def _print_offsets(records: OffsetRange, as_json: bool) -> None:
