@@ -10,6 +10,7 @@ from pathlib import Path
 
 import click
 
+from pegel.runtime.secret_settings import without_secrets
 from pegel_bench.lines import Lines
 from pegel_bench.options import INTERRUPTED, OutputFile, write_results
 from pegel_tools.cli.value_types import Directory
@@ -22,7 +23,7 @@ def _pairs(
     for text in texts:
         key, separator, value = text.partition("=")
         if not separator or not key:
-            raise click.BadParameter(f"{text!r} is not KEY=VALUE")
+            raise click.BadParameter(f"{without_secrets(text)!r} is not KEY=VALUE")
         found[key] = value
     return found
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import click
 
 from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.secret_settings import without_secrets
 
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig
@@ -296,7 +297,7 @@ def key_and_value(setting: str) -> tuple[str, str]:
     """Split the argument of ``--set``. Raises click.UsageError."""
     key, separator, value = setting.partition("=")
     if not separator or not key.strip():
-        raise click.UsageError(f"--set {setting!r} is not key=value")
+        raise click.UsageError(f"--set {without_secrets(setting)!r} is not key=value")
     return key.strip(), value.strip()
 
 

@@ -12,8 +12,9 @@ _SECRET_NAME = re.compile(
     r"|keystore\.key|key\.pem|ssl_key|[._]token)$",
     re.IGNORECASE,
 )
-# A setting on a command line, by itself or after "--option=".
-_SETTING = re.compile(r"((?:--[\w-]+=)?\s*([\w.-]+)\s*=).*", re.DOTALL)
+# A setting on a command line, by itself or after "--option="; a colon or a space is a slip for "=".
+_SETTING = re.compile(r"((?:--[\w-]+=)?\s*([\w.-]+)\s*[=: ]).*", re.DOTALL)
+_LOGIN = re.compile(r"((?:\w+://)?[^:/@\s]*:)(?!//).*(@[^@]*)", re.DOTALL)
 
 
 def holds_secret(name: str) -> bool:
@@ -22,7 +23,10 @@ def holds_secret(name: str) -> bool:
 
 
 def without_secrets(value: Any) -> Any:
-    """Return a copy with the secrets hidden, in mappings and in texts like ``KEY=VALUE``."""
+    """Return a copy with the secrets hidden, in mappings and in texts.
+
+    A text may be ``KEY=VALUE``, or an address that begins with ``user:password@``.
+    """
     if isinstance(value, dict):
         return {
             key: HIDDEN if isinstance(key, str) and holds_secret(key) else without_secrets(item)
@@ -32,4 +36,6 @@ def without_secrets(value: Any) -> Any:
         return [without_secrets(item) for item in value]
     if isinstance(value, str) and (found := _SETTING.fullmatch(value)) and holds_secret(found[2]):
         return found[1] + HIDDEN
+    if isinstance(value, str) and (found := _LOGIN.fullmatch(value)):
+        return found[1] + HIDDEN + found[2]
     return value

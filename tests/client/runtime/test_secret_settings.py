@@ -33,3 +33,18 @@ def test_other_settings_stay():
 def test_the_passwords_of_brokers_are_secrets():
     names = {name for name, key in BROKER_CONFIGS.items() if key.type is ConfigType.PASSWORD}
     assert {name for name in names if not holds_secret(name) and "certificate" not in name} == set()
+
+
+@pytest.mark.parametrize(
+    ("typed", "shown"),
+    [
+        ("sasl.password:x", f"sasl.password:{HIDDEN}"),
+        ("sasl.password x", f"sasl.password {HIDDEN}"),
+        ("ann:x@y@host:9092", f"ann:{HIDDEN}@host:9092"),
+        ("https://ann:x@host/", f"https://ann:{HIDDEN}@host/"),
+        ("https://ann@host/", "https://ann@host/"),
+        ("[::1]:9092", "[::1]:9092"),
+    ],
+)
+def test_a_secret_is_hidden_in_what_was_mistyped(typed, shown):
+    assert without_secrets(typed) == shown

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 import click
 from click.core import ParameterSource
 
+from pegel.runtime.secret_settings import without_secrets
 from pegel_tools.cli.command_config import chosen_properties
 from pegel_tools.cli.group import ConnectionOption
 from pegel_tools.cli.login import (
@@ -328,6 +329,6 @@ def parse_pairs(pairs: Iterable[str], hint: str, form: str = "NAME=VALUE") -> li
     for pair in pairs:
         name, equals, value = pair.partition("=")
         if not name or not equals:
-            raise click.BadParameter(f"{pair!r} is not {form}", param_hint=hint)
+            raise click.BadParameter(f"{without_secrets(pair)!r} is not {form}", param_hint=hint)
         found.append((name, value))
     return found

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+from pegel.runtime.secret_settings import without_secrets
+
 Address = tuple[str, int]
 _PORT = re.compile(r"[0-9]{1,5}")
 # Characters that cannot be in a host name: spaces, and those that indicate a URL or a list.
@@ -28,9 +30,9 @@ def parse_address(
         raise ValueError(f"{text!r:.200} has no host: write {example}")
     number = port if written is None else int(written) if _PORT.fullmatch(written) else None
     if number is None or not (0 if any_port else 1) <= number <= 65_535:
-        raise ValueError(f"{text!r:.200} is not an address: write {example}")
+        raise ValueError(f"{without_secrets(text)!r:.200} is not an address: write {example}")
     if not host or _NO_HOST.search(host) or (":" in host and not _is_ipv6(host)):
-        raise ValueError(f"{text!r:.200} is not an address: write {example}")
+        raise ValueError(f"{without_secrets(text)!r:.200} is not an address: write {example}")
     return host, number
 
 
