@@ -11,6 +11,8 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
+from pegel_tools.cli import help_layout
+
 
 class ConnectionOption(click.Option):
     """Says how to reach the cluster. The help lists these after a command's own options."""
@@ -32,10 +34,11 @@ def _inherited_arguments(group: click.Context, command: click.Command | None) ->
     ]
 
 
-def _own_options_first(command: click.Command | None) -> click.Command | None:
-    """Sort the options once the command is complete, with those that add-ons have given it."""
+def _laid_out(command: click.Command | None) -> click.Command | None:
+    """Lay the help out once the command is complete, with the options of add-ons."""
     if command is not None:
         command.params = sorted(command.params, key=lambda one: isinstance(one, ConnectionOption))
+        command.context_class = help_layout.Context
     return command
 
 
@@ -47,12 +50,14 @@ class Group(click.Group):
             such as "grow --dry-run" is for an option that one of the group's commands lacks.
     """
 
+    context_class = help_layout.Context
+
     def __init__(self, *args: Any, hints: Mapping[str, str] = {}, **attributes: Any) -> None:
         super().__init__(*args, **attributes)
         self._hints = hints
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        return _own_options_first(super().get_command(ctx, cmd_name))
+        return _laid_out(super().get_command(ctx, cmd_name))
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         words = list(args)  # click removes those that it has parsed
@@ -145,5 +150,5 @@ class OpenGroup(Group):
         if command is None and cmd_name in self._found:
             command = self._found[cmd_name].load()
             assert isinstance(command, click.Command)
-            return _own_options_first(command)
+            return _laid_out(command)
         return command
