@@ -22,6 +22,9 @@ class ControllerAddresses:
 
     ``listens`` is the address that this controller listens on. It is also the one that it reports,
     unless it is a wildcard such as 0.0.0.0 and a specific one is known.
+
+    ``joined``: the controllers that joined or left. ``moved``: those of them that were found at
+    their configured address instead, until the metadata has a new one.
     """
 
     def __init__(
@@ -29,14 +32,36 @@ class ControllerAddresses:
     ) -> None:
         self._own = {node_id: listens}
         self._first = dict(first)
+        self._stored: Controllers = {}
+        self.moved: set[int] = set()
+        self.joined: Controllers = {}
         self.known: dict[int, Address] = {}
         self.on_joined(joined)
 
     def on_joined(self, joined: Controllers) -> None:
         """``joined``: the controllers that joined or left, from the metadata."""
-        found = merge_controllers(self._first, joined)
+        self.moved = {i for i in self.moved if joined.get(i) == self._stored[i]}
+        self._stored = joined
+        self.joined = {**joined, **{i: self._first[i] for i in sorted(self.moved)}}
+        found = merge_controllers(self._first, self.joined)
         everywhere = any(is_everywhere(host) for host, _ in self._own.values())
         self.known = self._own | found if everywhere else found | self._own
+
+    def differing(self) -> dict[int, tuple[Address, Address]]:
+        """The stored and the configured address of each controller for which they differ."""
+        return {
+            node_id: (stored, configured)
+            for node_id, configured in sorted(self._first.items())
+            if (stored := self._stored.get(node_id)) and stored != configured
+        }
+
+    def move(self, node_id: int) -> bool:
+        """Prefer the configured address of this controller; return whether that is a change."""
+        if node_id in self.moved or node_id not in self.differing():
+            return False
+        self.moved.add(node_id)
+        self.on_joined(self._stored)
+        return True
 
     def former(self, brokers: Container[int]) -> dict[int, Address]:
         """Configured controllers that have left, but whose nodes are still among ``brokers``.

@@ -43,6 +43,7 @@ from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.links_and_clocks import NodeLinks
 from pegel_controller.node.lost_history import LostHistory
 from pegel_controller.node.metadata_feed import MetadataFeed
+from pegel_controller.node.moved_controllers import MovedControllers
 from pegel_controller.node.obstacles import other_log, why_no_leader
 from pegel_controller.node.propagation import MetadataPropagation
 from pegel_controller.node.requests import ControllerRequests
@@ -201,6 +202,13 @@ class ControllerNode:
         )
         self._probes = BrokerProbes(controller, leadership, self._server, world)
         self._uncalled = UncalledLeader(self.raft, self._server, self.links)
+        self._moved = MovedControllers(
+            node_id,
+            addresses=self._addresses,
+            links=self.links,
+            leadership=leadership,
+            on_moved=self._use_addresses,
+        )
         self._membership = VoterChanges(
             controller=controller,
             leadership=leadership,
@@ -243,6 +251,7 @@ class ControllerNode:
             raise RaftError(f"the metadata log cannot be read: {error}") from error
         self._formation.on_started()
         self.links.start()
+        self._moved.check()
 
     async def close(self) -> None:
         """Hand leadership over if there is another voter, then stop; safe to call twice."""
@@ -261,6 +270,7 @@ class ControllerNode:
         await self._probes.close()
         await self._uncalled.close()
         await self._membership.close()
+        await self._moved.close()
         # Raft first: once the port refuses connections, the others know that this leader is gone.
         await self.raft.close()
         await self.links.close()
@@ -380,12 +390,16 @@ class ControllerNode:
 
     def _take_controllers(self) -> None:
         """Apply that controllers have joined or left."""
-        joined = self.image.controllers
-        self._addresses.on_joined(joined)
+        self._addresses.on_joined(self.image.controllers)
+        self._use_addresses()
+        if not self._closed:
+            self._moved.check()
+
+    def _use_addresses(self) -> None:
         self._call_controllers()
         self._expect_controllers()
         if self._on_controllers is not None:
-            self._on_controllers(joined)
+            self._on_controllers(self._addresses.joined)
 
     def _call_controllers(self) -> None:
         self.links.set_peers(self._addresses.known, self._addresses.former(self.image.brokers))
@@ -454,6 +468,7 @@ class ControllerNode:
             self._refuse_unknown(hello)
         self.node_links.on_hello(hello.node_id, hello.version)
         if hello.role == ROLE_CONTROLLER:
+            self._moved.on_hello(hello)
             self._supported_features[hello.node_id] = dict(hello.features)
             self._expect_controllers()
             if self.active:

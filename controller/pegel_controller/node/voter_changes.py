@@ -155,13 +155,16 @@ class VoterChanges:
         while not self._has_caught_up(new, request.directory):
             if self._clock.monotonic() >= deadline:
                 status = raft.status()
+                why = "".join(
+                    f" ({why})" for i, _, why in self._links.attempts() if i == new and why
+                )
                 learners = tuple(x for x in status.learners if x != new)
                 await self._set_members(status.voters, learners, deadline + ANSWERS_WITHIN)
                 await self._leadership.record(r.ControllerUnregisteredRecord(new))
                 where = write_address(request.host, request.port)
                 raise _RefusedError(
                     ErrorCode.REQUEST_TIMED_OUT,
-                    f"Controller {new} at {where} did not catch up in time: "
+                    f"Controller {new} at {where} did not catch up in time{why}: "
                     "is it running there, with --controllers naming the current voters"
                     f"{', and with this directory' if request.directory else ''}? If it has a "
                     "metadata log from before a recovery, move its directory `raft` away first.",
@@ -180,7 +183,8 @@ class VoterChanges:
         follower = raft.followers().get(node_id)
         if follower is None or (directory and directory != follower.directory):
             return False
-        return follower.match_index >= raft.status().commit_index
+        # It can also catch up on a connection of its own, which proves nothing about its address.
+        return self._links.connected(node_id) and follower.match_index >= raft.status().commit_index
 
     async def _remove(
         self, request: RemoveVoterRequest, request_id: bytes, deadline: float

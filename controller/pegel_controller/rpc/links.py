@@ -42,6 +42,7 @@ BACK_OFF_MAX = 0.250
 PING_INTERVAL = 1.0
 SILENCE_MAX = 1.0
 LOG_ID_LENGTH_MAX = 64
+PROBE_TIMEOUT = 5.0
 
 
 def log_id_in(more: Sequence[object]) -> str:
@@ -229,6 +230,16 @@ class RaftLinks:
         """Whether a message to this peer would be sent now."""
         return peer_id in self._links
 
+    async def answers_at(self, peer_id: int, address: tuple[str, int]) -> bool:
+        """Whether this very controller of this cluster answers at an address that is not in use."""
+        try:
+            async with asyncio.timeout(PROBE_TIMEOUT):
+                opened = await self._attempt(peer_id, self._world.network, address)
+        except (OSError, RpcError):
+            return False
+        discard_rpc(opened)
+        return opened[1].log_id in {"", self._log_id()}
+
     def check(self, peer_id: int) -> None:
         """``peer_id`` may have died: try its port at once instead of after the back-off."""
         if peer_id in self._lost and peer_id not in self._links:
@@ -293,7 +304,9 @@ class RaftLinks:
             except TimeoutError:
                 back_off = min(2 * back_off, BACK_OFF_MAX)
 
-    async def _attempt(self, peer: int, network: Network) -> tuple[RpcConnection, HelloResponse]:
+    async def _attempt(
+        self, peer: int, network: Network, address: tuple[str, int] | None = None
+    ) -> tuple[RpcConnection, HelloResponse]:
         hello = HelloRequest(
             self._node_id,
             ROLE_CONTROLLER,
@@ -307,7 +320,7 @@ class RaftLinks:
             recovery_time=self._recovery_time(),
             is_voter=self._is_voter(),
         )
-        return await open_rpc(network, self, self._peers[peer], hello, self._secrets)
+        return await open_rpc(network, self, address or self._peers[peer], hello, self._secrets)
 
     def _on_unreached(self, peer: int, error: OSError | RpcError) -> None:
         self._unreached[peer] = why_unreached(error)

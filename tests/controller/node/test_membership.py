@@ -238,3 +238,45 @@ async def test_a_broker_tries_the_initial_controllers_if_no_other_responds(
         channel.start()
         assert (await status(channel)).leader_id == active.node_id
         await channel.close()
+
+
+@pytest.mark.ci
+async def test_a_running_controller_is_added_only_with_its_own_address(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
+        await cluster.active()
+        channel = (await cluster.broker(10)).channel
+        port = free_port()
+        await start_joining(cluster, 4, port)
+        for wrong in free_port(), cluster.voters[2][1]:
+            answer = await change(channel, AddVoterRequest(4, "127.0.0.1", wrong, timeout_ms=1000))
+            assert answer.error == ErrorCode.REQUEST_TIMED_OUT
+        assert not (await change(channel, AddVoterRequest(4, "127.0.0.1", port))).error
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("has_moved", [True, False])
+async def test_an_added_voter_moves_only_to_where_it_answers(
+    tmp_path: Path, has_moved: bool
+) -> None:
+    async with running_cluster(tmp_path) as cluster:
+        await cluster.active()
+        broker = await cluster.broker(10)
+        old, new = ("127.0.0.1", free_port()), ("127.0.0.1", free_port())
+        await start_joining(cluster, 4, old[1])
+        assert not (await change(broker.channel, AddVoterRequest(4, *old))).error
+        await cluster.brokers.pop(10).die()
+        for node_id in 1, 2, 3, 4:
+            await cluster.kill(node_id)
+        cluster.options = RaftOptions()
+        cluster.voters[4] = new
+        for node_id in 1, 2, 3:
+            await cluster.start(node_id)
+        active = await cluster.active()
+        assert not await active.links.answers_at(4, cluster.voters[2])
+        expected = new if has_moved else old
+        await start_joining(cluster, 4, expected[1])
+        others = [cluster.nodes[node_id] for node_id in (1, 2, 3)]
+        await until(lambda: all(n.links.connected(4) for n in others), "all reach controller 4")
+        await until(
+            lambda: all(n.image.controllers == {4: expected} for n in others), "all have stored it"
+        )
