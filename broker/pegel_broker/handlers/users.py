@@ -44,6 +44,10 @@ from pegel_controller.rpc.credential_messages import (
 )
 
 _ALTER_TIMEOUT_MS = 30_000
+_LAST_ADMINISTRATOR = (
+    "This is the last administrator with a password, so nobody could manage users afterwards: "
+    "add another one first (with ACLs, one of super.users), or let another user delete this one"
+)
 
 
 @handles(DescribeUserScramCredentialsRequest)
@@ -96,7 +100,27 @@ async def alter_users(
     changes += [_change(u) for u in message.upsertions]
     if not changes:
         return AlterUserScramCredentialsResponse()
-    return _answer(await _change_all(request, changes))
+    own = request.principal.removeprefix("User:")
+    if not _locks_out(request.broker, own, changes):
+        return _answer(await _change_all(request, changes))
+    others = [change for change in changes if change.user != own]
+    results = await _change_all(request, others) if others else []
+    return _answer([(own, ErrorCode.POLICY_VIOLATION, _LAST_ADMINISTRATOR), *results])
+
+
+def _locks_out(broker: Broker, caller: str, changes: Sequence[CredentialChange]) -> bool:
+    """Whether the caller deletes a password of its own, and no other administrator keeps one.
+
+    Even one of several counts: clients delete a user with one request for each mechanism.
+    """
+    stored, authorizer = broker.image.credentials, broker.authorizer
+    losing = {c.user for c in changes if not c.iterations and c.mechanism in stored.get(c.user, ())}
+    if caller not in losing:
+        return False
+    administrators = {
+        user for user in stored if authorizer is None or f"User:{user}" in authorizer.super_users
+    }
+    return caller in administrators and administrators <= losing
 
 
 async def _change_all(

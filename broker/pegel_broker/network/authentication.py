@@ -1,4 +1,4 @@
-"""Sets up client authentication from the configuration, and the first users of a new cluster."""
+"""Sets up client authentication from the configuration, and the users that come from files."""
 
 from __future__ import annotations
 
@@ -31,6 +31,8 @@ from pegel_controller.rpc.framing import RpcError
 _log = logging.getLogger("pegel.broker")
 
 USERS_FILE_KEY = "sasl.bootstrap.users.file"
+# In the data directory: the way back for an administrator who is locked out.
+RESET_FILE = "reset-users"
 # All of them are created in one request, and hashing takes milliseconds for each.
 MAX_FIRST_USERS = 1000
 _SECRET_BYTES = 32
@@ -78,7 +80,7 @@ async def prepare_users(config: NodeConfig, world: World, broker: Broker) -> Non
     changes: tuple[CredentialChange, ...] = ()
     if path and not image.credentials:
         users = read_users(world, path)
-        changes = await _first_credentials(world, users)
+        changes = await _credentials(world, users)
     elif config.asks_for_users and not config.takes_tokens and not image.credentials:
         _log.warning(
             "clients must authenticate, but there are no users yet. %s", way_to_users(config)
@@ -87,15 +89,7 @@ async def prepare_users(config: NodeConfig, world: World, broker: Broker) -> Non
         return
     secret = world.random.randbytes(_SECRET_BYTES)
     request = AlterCredentialsRequest(changes, first_users=True, inter_broker_secret=secret)
-    while True:
-        try:
-            # Repeating the request has no effect.
-            answer = await broker.controllers.call("alter_credentials", request, _RPC_TIMEOUT)
-            break
-        except RpcError as error:
-            _log.info("cannot save the first users and the brokers' secret yet: %s", error)
-            await asyncio.sleep(_PAUSE)
-    assert isinstance(answer, AlterCredentialsResponse)
+    answer = await _save(broker, request, "the first users and the brokers' secret")
     lines = {user.name: user.line for user in users}
     for result in answer.results:
         if result.error:
@@ -107,6 +101,44 @@ async def prepare_users(config: NodeConfig, world: World, broker: Broker) -> Non
         await broker.changed.wait()
 
 
+async def reset_users(config: NodeConfig, world: World, broker: Broker) -> None:
+    """Set the passwords in ``RESET_FILE``, if there is one. A mistake in it stops no broker.
+
+    The file is deleted first: at a later start, it would undo changes and revive deleted users.
+    """
+    path = f"{config.data_dir}/{RESET_FILE}"
+    if not config.tells_users_apart or not world.disk.exists(path):
+        return
+    try:
+        users = parse_first_users(decode_users(world.disk.read_small(path), path), path)
+        world.disk.remove(path)
+        world.disk.sync_directory(config.data_dir)
+    except (OSError, ValueError) as error:
+        _log.error("no password was reset: %s", error)
+        return
+    request = AlterCredentialsRequest(await _credentials(world, users))
+    for result in (await _save(broker, request, f"the users of {path}")).results:
+        if result.error:
+            _log.error("%s: user %r: %s", path, result.user, result.message)
+        else:
+            _log.warning("the password of user %r was reset from %s", result.user, path)
+
+
+async def _save(
+    broker: Broker, request: AlterCredentialsRequest, what: str
+) -> AlterCredentialsResponse:
+    while True:
+        try:
+            # Repeating the request has no effect.
+            answer = await broker.controllers.call("alter_credentials", request, _RPC_TIMEOUT)
+        except RpcError as error:
+            _log.info("cannot save %s yet: %s", what, error)
+            await asyncio.sleep(_PAUSE)
+        else:
+            assert isinstance(answer, AlterCredentialsResponse)
+            return answer
+
+
 def way_to_users(config: NodeConfig) -> str:
     """How to create the first users of a cluster that has none."""
     for listener in config.listeners:
@@ -115,9 +147,7 @@ def way_to_users(config: NodeConfig) -> str:
     return f"Stop the cluster, and set {USERS_FILE_KEY} to a file with lines user:password"
 
 
-async def _first_credentials(
-    world: World, users: Sequence[UserLine]
-) -> tuple[CredentialChange, ...]:
+async def _credentials(world: World, users: Sequence[UserLine]) -> tuple[CredentialChange, ...]:
     changes = []
     for user in users:
         for mechanism in Mechanism:

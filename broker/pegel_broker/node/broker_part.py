@@ -34,7 +34,7 @@ from pegel_broker.membership.link_checks import LinkChecks
 from pegel_broker.membership.reachability import Reachability
 from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
 from pegel_broker.monitoring.metrics.group_lag import GroupLag
-from pegel_broker.network.authentication import new_sasl_server, prepare_users
+from pegel_broker.network.authentication import new_sasl_server, prepare_users, reset_users
 from pegel_broker.network.listener import ClientListener, ListenerOptions
 from pegel_broker.network.listeners import advertised_addresses, new_endpoint, principal_mapper
 from pegel_broker.node.context import NodeContext
@@ -357,6 +357,7 @@ class BrokerPart:
         except NodeConfigError as error:
             self._context.fail(str(error))
             return
+        await reset_users(config, world, self.broker)
         self.listener.begin_serving()
         await session.unfenced.wait()
         if config.further and not self.broker.image.brokers[config.node_id].listeners:
