@@ -8,13 +8,28 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import UTC, datetime
+from ipaddress import ip_address
 from pathlib import Path
 
 from pegel.runtime.certificates import certificates_in
+from pegel.security.x509 import read_certificate
 from pegel_broker.security.certificate_authority import is_signed_by, new_authority, new_certificate
 from pegel_deploy.files import SECRET, save
 
 TRUST_NEW, USE_NEW, DROP_OLD = "trust-new", "use-new", "drop-old"
+
+
+def is_for(certificate: str, host: str) -> bool:
+    """Whether the first certificate in this PEM text has the host's name or address."""
+    names = read_certificate(certificates_in(certificate)[0]).names
+    return _canonical(host) in map(_canonical, names)
+
+
+def _canonical(host: str) -> str:
+    try:
+        return str(ip_address(host))
+    except ValueError:
+        return host.lower()
 
 
 class Authority:

@@ -15,7 +15,7 @@ from pegel_broker.local_cluster.layout import new_cluster_id
 from pegel_broker.security.certificate_authority import needs_renewal
 from pegel_deploy import files, settings
 from pegel_deploy import plan as planning
-from pegel_deploy.authority import Authority
+from pegel_deploy.authority import Authority, is_for
 from pegel_deploy.files import SECRET, read_if_there, save
 from pegel_deploy.plan import ClusterPlan, Host
 from pegel_deploy.settings import SHARED_FILE, PlanError
@@ -111,6 +111,7 @@ def write_plan(
         needed = planning.requirements(options.package, found.by_node.values(), registry=registry)
         _write_service(output / host.name, options, needed, wheel)
     notes = [*found.notes(), *_notes(plan, options)]
+    notes += _new_arbiters(hosts, known)
     if "mirror" in lacking:
         notes.append(f"{options.package} has no mirror, so hosts that run one will refuse it")
     return plan, notes
@@ -143,9 +144,12 @@ def _earlier_options(output: Path) -> Options:
     stored = files.remembered(output, Options) or Options(cluster_id or new_cluster_id(), {})
     if cluster_id not in {"", stored.cluster_id}:
         raise PlanError("the folders belong to 2 different clusters: give another --output")
+    # A host whose folder was renamed keeps its id, and its former name is forgotten.
+    ids = {node_id for node_id, _ in hosts.values()}
+    former = {name: one for name, one in stored.hosts.items() if name in hosts or one[0] not in ids}
     return Options(
         stored.cluster_id,
-        stored.hosts | hosts,
+        former | hosts,
         stored.last_id,
         max(stored.brokers, brokers),
         stored.package,
@@ -260,6 +264,16 @@ def _notes(plan: ClusterPlan, options: Options) -> Iterator[str]:
         )
 
 
+def _new_arbiters(hosts: Sequence[Host], known: Mapping[str, object]) -> Iterator[str]:
+    for host in hosts:
+        if known and host.name not in known and not host.is_broker:
+            voter = f"{host.node_id}@{host.at(planning.CONTROLLERS)}"
+            yield (
+                f"install {host.name} first, and give it a vote with `pegel cluster replace "
+                f"--voter {voter}`, or with `pegel cluster quorum add {voter}` if no voter is lost"
+            )
+
+
 def _write_access(output: Path, plan: ClusterPlan, authority: Authority) -> None:
     password = files.kept_secret(output / "admin.password")
     token = files.kept_secret(output / "prometheus" / "prometheus.token")
@@ -281,7 +295,7 @@ def _write_access(output: Path, plan: ClusterPlan, authority: Authority) -> None
             (etc / "registry.env").unlink(missing_ok=True)
             (etc / "registry.password").unlink(missing_ok=True)
         own = read_if_there(etc / "node.pem")
-        if not own or needs_renewal(own) or not authority.signed(own):
+        if not own or needs_renewal(own) or not authority.signed(own) or not is_for(own, host.name):
             # Operators also look from the host itself.
             names = [host.name, "localhost", "127.0.0.1", "::1"]
             save(etc / "node.pem", authority.certify(f"node-{host.node_id}", names), SECRET)

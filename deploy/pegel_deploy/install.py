@@ -1,8 +1,8 @@
 """Installs or upgrades Pegel on this host from the files beside it, and starts it.
 
 Nothing that runs is touched until all checks have passed. The exit code is 0 when the next host may
-stop, or when a new node waits for hosts that have yet to be installed. It may be interrupted at any
-point, and run again.
+stop, or when a new node waits for its vote or for hosts that have yet to be installed. It may be
+interrupted at any point, and run again.
 """
 
 # Hosts run this file before they have Pegel, and also to go back to an earlier release. So it uses
@@ -111,6 +111,11 @@ class Node:
         found = [urlsplit(f"//{one.strip()}") for one in self.settings["controllers"].split(",")]
         return {int(one.username or ""): (one.hostname or "", one.port or 0) for one in found}
 
+    @property
+    def controller_address(self) -> str:
+        host, port = self.controllers[self.node_id]
+        return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
 
 class System:
     """The programs, the network and the clock of the host."""
@@ -203,13 +208,20 @@ def changes(before: Mapping[str, str], after: Mapping[str, str]) -> Iterator[str
 
 
 def can_spare(node: Node, health: Mapping[str, Any]) -> bool:
-    """``health``: from `pegel cluster health --json`.
-
-    Brokers differ in retention until the last host has a new one, so that must not stop us.
-    """
-    kinds = {p.get("kind") for p in health.get("problems", ()) if p.get("health") != "healthy"}
+    """``health``: from `pegel cluster health --json`, which lists the nodes that are relied on."""
+    if "spare" in health:
+        return health["spare"] is not None and bool(_sparing(node, health).get("can_spare", True))
+    # Releases up to 0.7.0 lack that answer. Brokers differ in retention until the last host has a
+    # new one, so that must not stop us.
+    problems = health.get("problems", ())
+    kinds = {p.get("kind") for p in problems if p.get("health") != "healthy"}
     is_well = health.get("health") == "healthy" or kinds == {"retention differs"}
-    return is_well or node.node_id in (health.get("can_lose") or ())
+    needs_all = any(p.get("kind") == "no spare replica" for p in problems)
+    return (is_well and not needs_all) or node.node_id in (health.get("can_lose") or ())
+
+
+def _sparing(node: Node, health: Mapping[str, Any]) -> Mapping[str, Any]:
+    return next((one for one in health.get("spare") or () if one["node"] == node.node_id), {})
 
 
 class Installer:
@@ -261,7 +273,7 @@ class Installer:
             if not (absent := self._wait_until_in_sync(node)):
                 self._system.say(f"{node} is ready, and its replicas are in sync")
             else:
-                self._system.say(f"{node} runs, and waits for {absent}: install there next")
+                self._system.say(f"{node} runs, and waits for {absent}")
         self._update_registry(can_serve=not absent)
         self._update_mirror()
         self._remove_old_releases()
@@ -448,15 +460,19 @@ class Installer:
             return
         told = ""
         for _ in self._system.polls(SPARE_TIMEOUT):
-            health = self._health()
+            health = self._ask("health")
+            answer = _sparing(node, health)
             if can_spare(node, health):
+                if answer.get("why"):
+                    self._system.say(f"the restart of {node} interrupts clients: {answer['why']}")
                 return
             if "refused" in health:
                 raise InstallError(
                     f"cannot find out whether {node} may stop: {health['refused']}. Write the "
                     "password of admin into admin.password and plan again, or use --now"
                 )
-            problems = "; ".join(problem["text"] for problem in health.get("problems", ()))
+            texts = [problem["text"] for problem in health.get("problems", ())]
+            problems = "; ".join(filter(None, [*texts, answer.get("why"), answer.get("remedy")]))
             if not told:
                 self._system.say(f"waiting until the cluster can spare {node}: {problems}")
             told = problems or "`pegel cluster health` does not work"
@@ -469,7 +485,8 @@ class Installer:
         words = shlex.split(read_text(self._folder / "etc/admin.env"))
         return next(word for word in words if word.startswith("PEGEL_BOOTSTRAP=")).partition("=")[2]
 
-    def _health(self) -> dict[str, Any]:
+    def _ask(self, what: str) -> dict[str, Any]:
+        """The output of this command of `pegel cluster`; empty if there is none."""
         user, _, password = read_text(self._folder / "etc/users").split("\n")[0].partition(":")
         environment = {
             "PEGEL_BOOTSTRAP": self._brokers(),
@@ -478,7 +495,7 @@ class Installer:
             "PEGEL_TLS_CA": str(self._folder / "etc/authority.pem"),
         }
         for release in self._release, self._current:  # 0.1.0 cannot tell
-            command = release / "bin/pegel", "cluster", "health", "--json"
+            command = release / "bin/pegel", "cluster", what, "--json"
             with suppress(ValueError):
                 return dict(
                     json.loads(self._system.run(*command, check=False, env=environment).stdout)
@@ -561,9 +578,9 @@ class Installer:
         raise InstallError(f"{node} was not started: see `systemctl status {node.unit}`")
 
     def _wait_until_in_sync(self, node: Node) -> str:
-        """Returns the names of hosts without which it cannot get there; "" once it has."""
+        """Returns what it cannot get there without, and what to do; "" once it is in sync."""
         process, told, told_at = self._state(node)["InvocationID"], None, 0.0
-        responds_since = None
+        responds_since, asked_at = None, 0.0
         for passed in self._system.polls(CATCH_UP_TIMEOUT):
             missing = self._system.why_not_ready(f"{node.pages}/readyz?replicas=in-sync")
             state = self._state(node)
@@ -582,7 +599,15 @@ class Installer:
             if state["ActiveState"] != "active" and (
                 absent := self._waits_for(node, passed - responds_since)
             ):
-                return absent
+                return f"{absent}: install there next"
+            if passed - max(responds_since, asked_at) >= FORMING_TIMEOUT:
+                asked_at = passed
+                if self._lacks_vote(node):
+                    voter = f"{node.node_id}@{node.controller_address}"
+                    return (
+                        f"a vote: run `pegel cluster quorum add {voter}`, or `pegel cluster "
+                        f"replace --voter {voter}` if a voter is lost"
+                    )
             if missing != told and passed - told_at >= 2:
                 self._system.say(f"waiting for {node}: {missing}")
                 told, told_at = missing, passed
@@ -598,6 +623,13 @@ class Installer:
         no_majority = 2 * len(absent) >= len(node.controllers)
         is_forming = seconds >= FORMING_TIMEOUT and not self._has_joined(node)
         return ", ".join(absent) if no_majority or is_forming else ""
+
+    def _lacks_vote(self, node: Node) -> bool:
+        """Whether the plan counts it among the controllers, but the running cluster does not."""
+        if node.node_id not in node.controllers:
+            return False
+        voters = [voter["id"] for voter in self._ask("quorum").get("voters", ())]
+        return bool(voters) and node.node_id not in voters
 
     def _has_joined(self, node: Node) -> bool:
         """Not by its identity: a broker stores that while it still waits for its first cluster."""

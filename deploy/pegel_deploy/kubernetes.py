@@ -221,7 +221,7 @@ def kustomization(namespace: str) -> str:
     return f"""\
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-namespace: {namespace}
+namespace: {json.dumps(namespace)}
 resources:
   - pegel.yaml
 configMapGenerator:
@@ -240,7 +240,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: pegel
-  namespace: {namespace}
+  namespace: {json.dumps(namespace)}
 spec:
   jobLabel: app
   selector:
@@ -273,6 +273,6 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: pegel-{file.partition(".")[0]}
-  namespace: {namespace}
+  namespace: {json.dumps(namespace)}
 spec:
 {indent(rules, "  ")}"""

@@ -121,7 +121,7 @@ def arrange(
 ) -> tuple[Host, ...]:
     """The hosts with their node ids and roles.
 
-    Hosts that are added later only have a broker.
+    Hosts that are added later only have a broker, except an arbiter in place of a missing voter.
 
     Args:
         known: node id and roles of hosts that were planned before; both stay.
@@ -142,13 +142,17 @@ def arrange(
     if missing := sorted(set(known) - set(names)):
         raise PlanError(
             f"{', '.join(missing)} belongs to this cluster: name all of its hosts. If it has left "
-            "the cluster for good, delete its folder first"
+            "the cluster for good, delete its folder first; if it has a new name, rename its folder"
         )
-    for name in arbiters:
-        if known and (name not in known or Host(name, *known[name]).is_broker):
+    new = set(arbiters) - set(known)
+    lacks_voter = sum(roles != OBSERVER for _, roles in known.values()) % 2 == 0
+    for name in arbiters if known else ():
+        has_records = name in known and Host(name, *known[name]).is_broker
+        if has_records or (name in new and (len(new) > 1 or not lacks_voter)):
             raise PlanError(
-                f"--arbiter {name}: only the first plan chooses the voters. If no host has been "
-                "installed yet, give another --output"
+                f"--arbiter {name}: only the first plan chooses the voters. A new host can take "
+                "the place of one that has left: delete that one's folder first. If no host has "
+                "been installed yet, give another --output"
             )
     voters = 0 if known else voters_among(len(names)) - len(set(arbiters))
     voting = [name for name in names if name not in arbiters][: max(0, voters)]

@@ -461,3 +461,22 @@ def test_the_registry_comes_and_goes_with_the_plan(empty: FakeHost) -> None:
     ]
     assert set(os.listdir(etc / "pegel")) == others
     assert os.listdir(etc / "systemd/system") == ["pegel.service"]
+
+
+def test_a_healthy_cluster_may_need_a_node(host: FakeHost) -> None:
+    _set(host, "log.retention.hours=720")
+    needed = {"node": 1, "can_spare": False, "why": "writes would stop", "remedy": "add a replica"}
+    host.health = {"health": "healthy", "spare": [needed]}
+    assert "cannot spare node 1 now: writes would stop; add a replica" in host.refusal()
+    needed |= {"can_spare": True, "why": "it has the only replica of t"}
+    assert host.install() == ""
+    assert "interrupts clients: it has the only replica of t" in host.said
+
+
+def test_only_a_controller_that_is_no_voter_waits_for_a_vote(empty: FakeHost) -> None:
+    empty.pages = ["it has no leader"]
+    empty.answers["cluster quorum"] = (0, '{"voters": [{"id": 1}, {"id": 2}]}', "")
+    assert "is not ready yet" in empty.install()
+    empty.answers["cluster quorum"] = (0, '{"voters": [{"id": 2}, {"id": 3}]}', "")
+    assert empty.install() == ""
+    assert "waits for a vote: run `pegel cluster quorum add 1@h1:9093`" in empty.said

@@ -277,3 +277,11 @@ def test_pods_survive_a_rolling_restart_and_another_joins(tmp_path: Path) -> Non
         "brokers": [1, 2, 3, 4],
         "voters": [1, 2, 3],
     }
+
+
+@pytest.mark.parametrize("namespace", ["123", "no", "1e3"])
+def test_a_namespace_stays_a_string(tmp_path, namespace):
+    assert _plan(tmp_path, "--namespace", namespace) == ""
+    assert yaml.safe_load((tmp_path / "kustomization.yaml").read_text())["namespace"] == namespace
+    for file in (tmp_path / "monitoring").iterdir():
+        assert yaml.safe_load(file.read_text())["metadata"]["namespace"] == namespace

@@ -455,3 +455,27 @@ def test_the_files_of_a_plan_and_who_may_read_them(tmp_path: Path) -> None:
         "requirements.txt",
         "ufw.profile",
     }
+
+
+def test_a_new_arbiter_takes_the_place_of_one_that_has_left(tmp_path):
+    assert _plan(tmp_path, "a", "b", "--arbiter=old") == ""
+    assert "delete its folder" in _plan(tmp_path, "a", "b", "--arbiter=new")
+    shutil.rmtree(tmp_path / "old")
+    assert "only the first plan" in _plan(tmp_path, "a", "b", "--arbiter=new", "--arbiter=more")
+    assert _plan(tmp_path, "a", "b", "--arbiter=new") == ""
+    assert _settings(tmp_path, "new")["process.roles"] == "controller"
+    assert _settings(tmp_path, "a")["controllers"] == "1@a:9093,2@b:9093,4@new:9093"
+
+
+def test_only_a_renamed_host_gets_a_new_certificate(tmp_path):
+    assert _plan(tmp_path, "Upper", "10.0.0.2", "old") == ""
+    files = [tmp_path / name / "etc/node.pem" for name in ("Upper", "10.0.0.2")]
+    before = [file.read_text() for file in files]
+    (tmp_path / "old").rename(tmp_path / "10.0.9.3")
+    assert _plan(tmp_path) == ""
+    assert [file.read_text() for file in files] == before
+    assert _settings(tmp_path, "10.0.9.3")["node.id"] == "3"
+    assert not (tmp_path / "old").exists()
+    own = x509.load_pem_x509_certificates((tmp_path / "10.0.9.3/etc/node.pem").read_bytes())[0]
+    names = own.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    assert "10.0.9.3" in [str(name.value) for name in names]

@@ -2,8 +2,9 @@
 
 import pytest
 
-from pegel_tools.balance.model import BrokerLoad, PlanError
-from pegel_tools.balance.replacement import lost_node, next_voter
+from pegel.types import TopicPartition
+from pegel_tools.balance.model import BrokerLoad, PartitionLoad, PlanError
+from pegel_tools.balance.replacement import check_replaceable, lost_node, next_voter
 
 VOTERS = (1, 2, 9)  # node 9 is an arbiter
 
@@ -42,3 +43,28 @@ def test_a_vote_is_passed_on_once():
         next_voter(2, VOTERS, [])
     with pytest.raises(PlanError, match="--voter 4@h:1 or 5@h:2"):
         next_voter(2, VOTERS, ["4@h:1", "5@h:2"])
+
+
+def test_a_fenced_broker_whose_node_runs_is_not_lost():
+    with pytest.raises(PlanError, match="node 2 is running"):
+        lost_node(2, brokers(2), VOTERS, (), running=VOTERS)
+    assert lost_node(None, brokers(2, 3), VOTERS, (), running=VOTERS) == 3
+
+
+@pytest.mark.parametrize(
+    ("replicas", "has_leader", "said"),
+    [
+        ((3,), False, "only replica of partitions of t. To keep their records.*topics delete"),
+        ((2, 3), False, "no leader to copy from for 1 partition of t"),
+        ((1, 2, 3), True, "no spare broker for t: add a broker"),
+    ],
+)
+def test_topics_that_cannot_be_rebuilt_are_named(replicas, has_leader, said):
+    harmless = [
+        PartitionLoad(TopicPartition("elsewhere", 0), (1,)),
+        PartitionLoad(TopicPartition("copied", 0), (1, 3)),
+    ]
+    check_replaceable(3, brokers(3), harmless)
+    stuck = PartitionLoad(TopicPartition("t", 0), replicas, has_leader=has_leader)
+    with pytest.raises(PlanError, match=said):
+        check_replaceable(3, brokers(3), [*harmless, stuck])

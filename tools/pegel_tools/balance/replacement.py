@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from pegel_tools.balance.model import BrokerLoad, PlanError
+from pegel.runtime.plurals import counted
+from pegel_tools.balance.model import BrokerLoad, PartitionLoad, PlanError
+from pegel_tools.balance.planner import beyond_repair
+from pegel_tools.health.sparing import name_topics
 
 
 def lost_node(
@@ -12,17 +15,19 @@ def lost_node(
     brokers: Sequence[BrokerLoad],
     voters: Collection[int],
     silent: Collection[int],
+    running: Collection[int] = (),
 ) -> int:
     """Return the node that is ``named``, or else the only one that is down.
 
-    ``silent``: the voters that do not respond.
+    ``silent``: the voters that do not respond. ``running``: nodes that are known to run, even if
+    their broker is fenced.
 
     Raises:
         PlanError: that node is running or unknown, or there is not exactly one to choose.
     """
     live = {b.node_id for b in brokers if b.live}
     nodes = {*voters, *(b.node_id for b in brokers)}
-    down = {*silent, *(b.node_id for b in brokers)} - live
+    down = {*silent, *(b.node_id for b in brokers)} - live - set(running)
     if named is None:
         if not down:
             raise PlanError("no node is down, so there is nothing to replace")
@@ -35,6 +40,39 @@ def lost_node(
         others = f" (down: {_listed(down)})" if down else ""
         raise PlanError(f"node {named} is running; only a node that is down is replaced{others}")
     return named
+
+
+def check_replaceable(
+    lost: int, brokers: Sequence[BrokerLoad], partitions: Sequence[PartitionLoad]
+) -> None:
+    """Raise a PlanError with the topics whose replicas cannot be rebuilt, and with the choices."""
+    stuck = beyond_repair(brokers, partitions, lost)
+    if not stuck:
+        return
+    only = {p.partition.topic for p in partitions if set(p.replicas) - set(p.adding) == {lost}}
+    others = [p for p in partitions if p.partition in stuck and p.partition.topic not in only]
+    reasons = []
+    if only:
+        reasons.append(
+            f"it has the only replica of partitions of {', '.join(sorted(only))}. To keep their "
+            f"records, start node {lost} with its disk, on any host. To go on with those "
+            "partitions empty, start it with a new disk. Or delete the topics (`pegel topics "
+            "delete`), run this command again, and restore them if you have a backup (`pegel "
+            "backup restore --topic`)"
+        )
+    if leaderless := [p.partition for p in others if not p.has_leader]:
+        topic, number = min(leaderless)
+        reasons.append(
+            f"there is no leader to copy from for {counted(len(leaderless), 'partition')} of "
+            f"{name_topics([*{one.topic for one in leaderless}])}: `pegel explain {topic} "
+            f"{number}` says why"
+        )
+    if cramped := {p.partition.topic for p in others if p.has_leader}:
+        reasons.append(
+            f"there is no spare broker for {name_topics([*cramped])}: add a broker, or keep fewer "
+            "replicas with `pegel topics alter TOPIC --replication N`"
+        )
+    raise PlanError(f"node {lost} cannot be replaced: {'. Also, '.join(reasons)}")
 
 
 def next_voter(lost: int, voters: Collection[int], spares: Sequence[str]) -> str | None:

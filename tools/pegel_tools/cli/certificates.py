@@ -1,4 +1,4 @@
-"""``pegel certificates``: the certificate of each broker, and when it expires."""
+"""``pegel certificates``: the certificate of each node, and when it expires."""
 
 from __future__ import annotations
 
@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.parsing.addresses import parse_address, write_address
 from pegel.runtime.plurals import counted
 from pegel_tools.cli.options import chosen_tls, cluster_options, connect, json_option
 from pegel_tools.cli.output import echo, highlight, print_json, print_table
 
 if TYPE_CHECKING:
+    from pegel import AsyncClient
     from pegel.security.x509 import Certificate
 
 # If fewer days are left, it is highlighted.
@@ -28,11 +29,11 @@ class _Shown(NamedTuple):
     expiring: Certificate
 
 
-@click.command(short_help="Show each broker's certificate and when it expires.")
+@click.command(short_help="Show each node's certificate and when it expires.")
 @cluster_options
 @json_option()
 async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
-    """Show each broker's certificate and when it expires.
+    """Show the certificate of each broker and dedicated controller, and when it expires.
 
     A certificate is valid only as long as the CAs above it, so the earliest date counts.
 
@@ -49,41 +50,73 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
 
     addresses: list[tuple[int | None, str, int]]
     addresses = [(None, *address) for address in parse_bootstrap(bootstrap)]
+    controllers: list[tuple[int | None, str, int]] = []
+    unchecked = ""
     async with connect(bootstrap, timeout) as client:
         try:
             found = await client.admin.describe_cluster(timeout=timeout)
             addresses = [(b.node_id, b.host, b.port) for b in found.brokers]
-        except EncryptionError:
-            pass  # the certificate shows why
+        except EncryptionError:  # the certificate shows why
+            unchecked = "only the brokers in --bootstrap are shown: the cluster cannot be asked"
+        else:
+            controllers, unchecked = await _controllers(client, {a[0] for a in addresses}, timeout)
+    brokers = {node for node, _, _ in addresses}
+    addresses += controllers
     trusted = client_contexts(as_tls(chosen_tls()) or Tls())().get_ca_certs(binary_form=True)
     shown = await asyncio.gather(
         *(_look(host, port, trusted, timeout) for _, host, port in addresses)
     )
-    told = [(broker, write_address(host, port)) for broker, host, port in addresses]
+    told = [(node, write_address(host, port)) for node, host, port in addresses]
     now = datetime.now(UTC)
     if as_json:
         print_json(
             {
                 "certificates": [
-                    {"broker": broker, "address": address, **_document(certificate, now)}
-                    for (broker, address), certificate in zip(told, shown, strict=True)
-                ]
+                    {
+                        "node": node,
+                        "broker": node if node in brokers else None,
+                        "address": address,
+                        **_document(certificate, now),
+                    }
+                    for (node, address), certificate in zip(told, shown, strict=True)
+                ],
+                "unchecked": unchecked or None,
             }
         )
     else:
         print_table(
-            ["broker", "address", "subject", "issuer", "names", "valid until", "left"],
+            ["node", "address", "subject", "issuer", "names", "valid until", "left"],
             [
-                ["" if broker is None else broker, address, *_row(certificate, now)]
-                for (broker, address), certificate in zip(told, shown, strict=True)
+                ["" if node is None else node, address, *_row(certificate, now)]
+                for (node, address), certificate in zip(told, shown, strict=True)
             ],
         )
         for name in sorted(
             {c.expiring.subject for c in shown if not isinstance(c, str) and c.expiring != c.own}
         ):
             echo(f"the date is that of the CA {name!r}, which expires first")
+        if unchecked:
+            echo(unchecked)
     if any(not isinstance(c, str) and c.expiring.valid_until < now for c in shown):
         sys.exit(1)
+
+
+async def _controllers(
+    client: AsyncClient, brokers: set[int | None], timeout: float
+) -> tuple[list[tuple[int | None, str, int]], str]:
+    """The ids and addresses of the voters that have no broker, and what could not be found out."""
+    from pegel.errors import PegelError
+
+    try:
+        quorum = await client.admin.describe_quorum(timeout=timeout)
+    except PegelError as error:
+        return [], f"dedicated controllers are not shown: {error}"
+    voters = [voter for voter in quorum.voters if voter.node_id not in brokers]
+    unknown = ", ".join(str(voter.node_id) for voter in voters if not voter.address)
+    return (
+        [(voter.node_id, *parse_address(voter.address)) for voter in voters if voter.address],
+        unknown and f"controllers whose address is unknown are not shown: {unknown}",
+    )
 
 
 async def _look(host: str, port: int, trusted: list[bytes], timeout: float) -> _Shown | str:

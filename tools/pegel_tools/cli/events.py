@@ -93,9 +93,10 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     record is lost. There are two exceptions: the node of the only voter, which is named, and a
     topic whose min.insync.replicas equals its number of replicas, which cannot be written while one
     is missing. In every state, --json lists the nodes and the racks that could fail now, one at a
-    time, without stopping anything ("can_lose", "can_lose_racks"). Events of the last five seconds
-    may be missing. If a node is only a controller, a disk that hangs is noticed only when the
-    metadata changes. Whatever could not be checked is named, in --json under "unchecked".
+    time, without stopping anything ("can_lose", "can_lose_racks"), and says
+    whether each node may be stopped for a restart ("spare"). Events of the last five seconds may be
+    missing. If a node is only a controller, a disk that hangs is noticed only when the metadata
+    changes. Whatever could not be checked is named, in --json under "unchecked".
 
     \b
     0  healthy
@@ -151,6 +152,7 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
                 "unchecked": found.unchecked,
                 "can_lose": found.can_lose,
                 "can_lose_racks": found.can_lose_racks,
+                "spare": None if found.spare is None else [asdict(one) for one in found.spare],
                 "writes": None
                 if found.verdict is None
                 else {
@@ -166,6 +168,10 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
             echo(f"  {found.verdict.headline.text}")
         for incident in find_incidents(problems, rebuilds):
             _print_incident(incident)
+        if state is Health.HEALTHY and all(one.kind != "no spare replica" for one in problems):
+            for one in found.spare or ():
+                if not one.can_spare:
+                    echo(f"  cannot spare node {one.node}: {one.why}; {one.remedy}")
         if state is Health.DEGRADED and found.can_lose is not None:
             echo(f"  {_can_lose('node', found.can_lose)}")
             if found.can_lose_racks is not None:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
+from typing import TYPE_CHECKING
+
 import click
 
-from pegel.runtime.plurals import counted
 from pegel_tools.cli.balance import concurrent_option, limit_option, show_plan, until_forgotten
 from pegel_tools.cli.move_progress import apply
 from pegel_tools.cli.options import cluster_options, connect, fail
@@ -13,7 +15,16 @@ from pegel_tools.cli.quorum import parse_controller
 from pegel_tools.cli.value_types import NODE
 from pegel_tools.cli.vocabulary import preview_options
 from pegel_tools.health.local_nodes import local_nodes
-from pegel_tools.health.losses import silent_voters, voters_without_vote
+from pegel_tools.health.losses import SILENT_MS
+from pegel_tools.health.sparing import running_nodes
+
+if TYPE_CHECKING:
+    from pegel import AsyncClient
+
+_LOOK_INTERVAL = 0.25
+# A voter that has just died counts as responding for a while.
+_LOOKS = round((SILENT_MS / 1000 + 1) / _LOOK_INTERVAL)
+_CONNECT_TIMEOUT = 2.0
 
 
 @click.command()
@@ -50,28 +61,23 @@ async def replace(
     pegel cluster replace 2 --voter 4@broker-4:9093
     """
     from pegel_tools.balance.execution import look
-    from pegel_tools.balance.planner import beyond_repair, plan
-    from pegel_tools.balance.replacement import lost_node, next_voter
+    from pegel_tools.balance.planner import plan
+    from pegel_tools.balance.replacement import check_replaceable, lost_node, next_voter
     from pegel_tools.dry_run.rights import check_move_rights
 
     if voter is not None:
         parse_controller(voter)
     async with connect(bootstrap, timeout) as client:
         admin = client.admin
+        running = await _running(client, timeout)
         quorum = await admin.describe_quorum(timeout=timeout)
         found = await look(admin, timeout)
         here = local_nodes((await admin.describe_cluster(timeout=timeout)).cluster_id)
         voters = [v.node_id for v in quorum.voters]
-        silent = {v.node_id for v in silent_voters(quorum)} - voters_without_vote(quorum)
-        lost = lost_node(node, found.brokers, voters, silent)
+        lost = lost_node(node, found.brokers, voters, set(voters) - running, running)
+        check_replaceable(lost, found.brokers, found.partitions)
         local = [one for one in here.yet_to_vote(voters) if here.pid(parse_controller(one)[0])]
         successor = next_voter(lost, voters, [voter] if voter else local)
-        if stuck := beyond_repair(found.brokers, found.partitions, lost):
-            fail(
-                f"node {lost} cannot be replaced: there is no spare broker or no leader to copy "
-                f"from for {counted(len(stuck), 'partition')}, such as {min(stuck)}; "
-                "`pegel cluster health` says which"
-            )
         leaving = [b.node_id for b in found.brokers if b.node_id == lost]  # none for an arbiter
         planned = plan(found.brokers, found.partitions, leaving=leaving, balance=False)
         if not execute:
@@ -103,3 +109,35 @@ async def replace(
             await admin.unregister_broker(lost, timeout=timeout)
             await until_forgotten(client, lost, timeout)
         echo(f"removed node {lost}; its files stay where they are until you delete them")
+
+
+async def _running(client: AsyncClient, timeout: float) -> set[int]:
+    """The nodes that run, including those whose broker is fenced because its disk has stalled."""
+    from pegel.monitoring.reasons import Reason
+    from pegel_tools.health.collector import collect
+
+    for _ in range(_LOOKS):
+        cluster = await client.admin.describe_cluster(timeout=timeout)
+        running = running_nodes(cluster, await client.admin.describe_quorum(timeout=timeout))
+        fenced = [broker for broker in cluster.brokers if broker.fenced]
+        if not any(broker.node_id in running for broker in fenced):
+            break
+        await asyncio.sleep(_LOOK_INTERVAL)
+    # An open port alone proves nothing: another node may have the address by now.
+    listening = [b.node_id for b in fenced if await _listens(b.host, b.port)]
+    if listening:
+        reasons = (await collect(client, timeout)).fenced_for
+        running.update(node for node in listening if reasons.get(node) == Reason.DISK_STALLED)
+    return running
+
+
+async def _listens(host: str, port: int) -> bool:
+    from pegel.runtime.network import RealNetwork
+
+    try:
+        async with asyncio.timeout(_CONNECT_TIMEOUT):
+            transport, _ = await RealNetwork().connect(asyncio.Protocol, host, port)
+    except OSError:
+        return False
+    transport.close()
+    return True

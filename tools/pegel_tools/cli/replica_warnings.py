@@ -36,6 +36,8 @@ async def check_minimum(
             minimum = found.get(name, "")
             if minimum == "1" and replicas >= 3:
                 _warn_of_low_minimum(name, replicas)
+            elif minimum == str(replicas) and replicas > 1:
+                _warn_of_no_spare_replica(name, replicas)
         warn_of_minimum(name, minimum, replicas)
 
 
@@ -46,6 +48,15 @@ def _warn_of_low_minimum(name: str, replicas: int) -> None:
         err=True,
     )
     echo(f"  pegel topics alter {name} --set {MINIMUM}=2", err=True)
+
+
+def _warn_of_no_spare_replica(name: str, replicas: int) -> None:
+    echo(
+        f"pegel: {MINIMUM} is {replicas}, so with {replicas} replicas, the loss or restart of any "
+        "of their brokers stops writes with acks=all; to keep writing then, run",
+        err=True,
+    )
+    echo(f"  pegel topics alter {name} --set {MINIMUM}={replicas - 1}", err=True)
 
 
 def warn_of_one_replica(name: str) -> None:

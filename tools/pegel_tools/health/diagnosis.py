@@ -55,6 +55,7 @@ from pegel_tools.health.reading import (
     reserved_bytes,
 )
 from pegel_tools.health.rebuilds import Rebuild
+from pegel_tools.health.sparing import Sparing, sparing
 from pegel_tools.health.unchecked import Gaps
 from pegel_tools.health.verdict import HealthVerdict, judge_in_steps
 
@@ -269,6 +270,11 @@ class Examination:
         if self.losses is None:
             return None
         return [loss.node_id for loss in self.losses if not loss.stops_something]
+
+    @property
+    def spare(self) -> list[Sparing] | None:
+        """For each node that the cluster relies on, whether it may be stopped; None if unknown."""
+        return None if self.losses is None else [sparing(loss) for loss in self.losses]
 
     @property
     def can_lose_racks(self) -> list[str] | None:

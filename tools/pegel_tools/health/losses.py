@@ -35,7 +35,7 @@ class Loss:
     ``quorum``: the controllers would lose their majority. ``topics``: topics in which a partition
     could no longer be written. ``by_design``: topics with too few replicas to survive any loss,
     however healthy the cluster is; ``quorum_by_design``: the same for clusters with one or two
-    controllers.
+    controllers. ``needs_all``: those of ``by_design`` that have several replicas, and how many.
     """
 
     node_id: int
@@ -44,6 +44,7 @@ class Loss:
     topics: list[str] = field(default_factory=list)
     by_design: list[str] = field(default_factory=list)
     rack: str = ""
+    needs_all: dict[str, int] = field(default_factory=dict, compare=False)
 
     @property
     def stops_something(self) -> bool:
@@ -163,6 +164,8 @@ def foresee(
                     stopped = loss.by_design if len(p.replicas) <= needed else loss.topics
                     if topic.name not in stopped[-1:]:
                         stopped.append(topic.name)
+                    if 1 < len(p.replicas) <= needed:
+                        loss.needs_all[topic.name] = len(p.replicas)
     return [loss for loss, _ in failures]
 
 

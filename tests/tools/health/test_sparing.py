@@ -1,0 +1,45 @@
+"""Whether the cluster can spare a node: the answer of health, and what install.sh makes of it."""
+
+from dataclasses import asdict
+
+import pytest
+
+from pegel_deploy.install import Node, can_spare
+from pegel_tools.health.losses import foresee
+from pegel_tools.health.sparing import running_nodes, sparing
+from tests.tools.health.descriptions import cluster, quorum, topic, voter
+
+
+@pytest.mark.parametrize(
+    ("replicas", "isr", "minimum", "expected", "why"),
+    [
+        ((1, 2), (1, 2), 2, False, "requires all replicas"),
+        ((1, 2), (1, 2), 1, True, ""),
+        ((1, 2, 3), (1, 2), 2, False, "writes to t would stop"),
+        ((1, 2, 3), (1, 2, 3), 2, True, ""),
+        ((2, 3), (2, 3), 2, True, ""),
+        ((1,), (1,), 2, True, "the only replica of t"),
+    ],
+)
+def test_a_node_is_needed_if_writes_would_stop(replicas, isr, minimum, expected, why):
+    losses = foresee(cluster(), quorum(), [topic(isr[0], isr, replicas)], {"t": minimum})
+    answers = [sparing(loss) for loss in losses]
+    assert (answers[0].can_spare, bool(answers[0].why)) == (expected, bool(why))
+    assert why in answers[0].why
+    health = {"health": "healthy", "spare": [asdict(answer) for answer in answers]}
+    assert can_spare(Node("", {"node.id": "1"}), health) == expected
+
+
+def test_the_last_majority_is_needed_and_a_node_that_is_down_is_not():
+    losses = foresee(cluster(3), quorum(voter(1), voter(2), voter(3, heard=0)), [], {})
+    health = {"spare": [asdict(sparing(loss)) for loss in losses]}
+    spared = [can_spare(Node("", {"node.id": node}), health) for node in "123"]
+    assert spared == [False, False, True]
+    assert not can_spare(Node("", {"node.id": "3"}), {"health": "healthy", "spare": None})
+
+
+def test_a_node_runs_while_its_broker_or_its_controller_does():
+    silent = quorum(voter(1), voter(2), voter(3, heard=0))
+    assert running_nodes(cluster(3), quorum()) == {1, 2, 3}
+    assert running_nodes(cluster(), silent) == {1, 2, 3}
+    assert running_nodes(cluster(3), silent) == {1, 2}

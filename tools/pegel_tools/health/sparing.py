@@ -1,0 +1,58 @@
+"""Answers whether the cluster can spare a node, for those who stop or remove one. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from pegel.admin.types import ClusterDescription, QuorumDescription
+from pegel_tools.health.losses import Loss, silent_voters, voters_without_vote
+
+_NAMED_MAX = 5
+
+
+@dataclass(frozen=True, slots=True)
+class Sparing:
+    """Whether a node may be stopped now, as for a restart.
+
+    ``why`` says what would stop with the node. A node may be stopped nevertheless if nothing can
+    stand in for it by design: it has a topic's only replica, or is one of at most two voters.
+    """
+
+    node: int
+    can_spare: bool
+    why: str = ""
+    remedy: str = ""
+
+
+def sparing(loss: Loss) -> Sparing:
+    node = loss.node_id
+    if loss.quorum:
+        return Sparing(node, False, "the controllers would lose their majority")
+    if loss.topics:
+        return Sparing(node, False, f"writes to {name_topics(loss.topics)} would stop")
+    if loss.needs_all and not loss.quorum_by_design:
+        topic = min(loss.needs_all)
+        why = (
+            f"writes to {name_topics([*loss.needs_all])} would stop, because min.insync.replicas "
+            "requires all replicas"
+        )
+        lower = f"pegel topics alter {topic} --set min.insync.replicas={loss.needs_all[topic] - 1}"
+        return Sparing(node, False, why, f"add a replica, or run `{lower}`")
+    if loss.quorum_by_design:
+        return Sparing(node, True, "without a third voter, the controllers pause")
+    if loss.by_design:
+        return Sparing(node, True, f"it has the only replica of {name_topics(loss.by_design)}")
+    return Sparing(node, True)
+
+
+def running_nodes(cluster: ClusterDescription, quorum: QuorumDescription) -> set[int]:
+    """Nodes whose broker is live or whose controller responds; either may outlast the other."""
+    silent = {voter.node_id for voter in silent_voters(quorum)} - voters_without_vote(quorum)
+    live = {broker.node_id for broker in cluster.brokers if not broker.fenced}
+    return live | ({voter.node_id for voter in quorum.voters} - silent)
+
+
+def name_topics(topics: Sequence[str]) -> str:
+    more = len(topics) - _NAMED_MAX
+    return ", ".join(sorted(topics)[:_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
