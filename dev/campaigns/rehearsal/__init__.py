@@ -1,1 +1,1 @@
-"""`make hosts SYSTEMD=1`: follows the deployment page on hosts with a live systemd."""
+"""`make hosts SYSTEMD=1`: follows the manual on hosts with a live systemd."""

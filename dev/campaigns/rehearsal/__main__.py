@@ -1,4 +1,4 @@
-"""Goes through the stories in ``steps`` under load; no acknowledged record may be missing."""
+"""Goes through the stories under load; no acknowledged record may be missing."""
 
 from __future__ import annotations
 
@@ -10,16 +10,18 @@ import sys
 import tempfile
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any
 
-import pegel
-from dev.campaigns.rehearsal.hosts import TIMEOUT, Hosts, make_base, why_not
-from dev.campaigns.rehearsal.steps import ADDED, FIRST, STORIES, Operator
+from dev.campaigns.rehearsal import steps
+from dev.campaigns.rehearsal.chores import CHORES, NEW_ARBITER
+from dev.campaigns.rehearsal.group import group_reading
+from dev.campaigns.rehearsal.hosts import Hosts, make_base, why_not
+from dev.campaigns.rehearsal.steps import FIRST, Operator
 from dev.campaigns.runner import ROOT
 from dev.support.load import BATCHES, ThreadedLoad
 from pegel_bench.chaos.releases import RELEASES, missing
 
-BOOTSTRAP = "broker-1:9092,broker-2:9092,broker-3:9092"
+STORIES = {**steps.STORIES, "chores": CHORES}
+HOSTS = range(1, NEW_ARBITER + 1)
 TOPIC, PARTITIONS = "orders", 3
 Step = Callable[[Operator], None]
 
@@ -41,19 +43,18 @@ def take(step: Step, operator: Operator) -> None:
     operator.wait_until_healthy()
 
 
-def under_load(steps: Sequence[Step], operator: Operator) -> None:
-    password = (operator.folder / "admin.password").read_text().strip()
-    login: dict[str, Any] = {
-        "tls": str(operator.folder / "authority.pem"),
-        "credentials": pegel.Scram512("admin", password),
-    }
-    with pegel.Client(BOOTSTRAP, **login) as client:
-        client.admin.create_topic(TOPIC, partitions=PARTITIONS, timeout=TIMEOUT)
-    with ThreadedLoad(BOOTSTRAP, TOPIC, PARTITIONS, login, pace=BATCHES) as load:
-        for step in steps:
+def under_load(story: Sequence[Step], operator: Operator) -> None:
+    operator.do("topics", "create", TOPIC, f"--partitions={PARTITIONS}")
+    operator.add_the_user_of_clients()
+    bootstrap, login = operator.bootstrap, operator.login
+    with (
+        ThreadedLoad(bootstrap, TOPIC, PARTITIONS, login, pace=BATCHES) as load,
+        group_reading(load, bootstrap, TOPIC, login),
+    ):
+        for step in story:
             take(step, operator)
             load.more(100)
-    load.assert_nothing_lost(BOOTSTRAP, **login)
+    load.assert_nothing_lost(bootstrap, **login)
     print(f"  all {sum(load.sent):,} acknowledged records are there, once and in order")
 
 
@@ -78,7 +79,10 @@ def main() -> None:
         for story in [options.story] if options.story else STORIES:
             print(f"{story}:", flush=True)
             hosts = Hosts(
-                options.base.resolve(), scratch / "wheels", scratch / story, range(1, ADDED + 1)
+                options.base.resolve(),
+                scratch / "wheels",
+                scratch / story,
+                range(1, NEW_ARBITER + 1),
             )
             try:
                 hosts.boot(*FIRST)

@@ -70,6 +70,9 @@ class Hosts:
             self._lan.add(number)
         self._names = Path("/etc/hosts").read_text()
 
+    def address(self, number: int) -> str:
+        return self._lan.address(number)
+
     def boot(self, *numbers: int) -> None:
         for number in numbers:
             disk = self._scratch / host_name(number)
@@ -149,11 +152,17 @@ class Hosts:
             for folder, _, _ in os.walk(self._group(number), topdown=False):
                 os.rmdir(folder)
 
-    def replace(self, *numbers: int) -> None:
-        """Puts empty hosts in their place."""
+    def replace(self, *numbers: int, keep: str = "") -> None:
+        """Puts empty hosts in their place, which get only the folder ``keep`` of the old ones."""
         self.cut_power(*numbers)
         for number in numbers:
-            shutil.rmtree(self._scratch / host_name(number))
+            disk = self._scratch / host_name(number)
+            old = disk.rename(disk.with_suffix(".old"))
+            self._format(disk)
+            if keep:
+                (disk / "upper" / keep).parent.mkdir(parents=True, exist_ok=True)
+                (old / "upper" / keep).rename(disk / "upper" / keep)
+            shutil.rmtree(old)
         self.boot(*numbers)
 
     def close(self) -> None:

@@ -6,12 +6,15 @@ import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
+import pegel
 from dev.campaigns.rehearsal.hosts import Hosts, until
 from dev.support.earlier_release import deploy_of_format_3
 from pegel_bench.chaos.lan import host_name
 
 FIRST, ADDED = (1, 2, 3), 4
+SHOP_PASSWORD = "the password of the clients"
 COPY = "rm -rf pegel && mkdir pegel && tar -C pegel -x"
 INSTALL = f"{COPY} && sh pegel/install.sh"
 # Ends install.sh as soon as it has asked systemd for the restart.
@@ -28,6 +31,32 @@ class Operator:
     def __init__(self, hosts: Hosts, scratch: Path, old: Path, new: Path) -> None:
         self.hosts, self.scratch, self.old, self.new = hosts, scratch, old, new
         self.folder = scratch / "pegel-hosts"
+        self.names: dict[int, str] = {}  # of the hosts that were renamed
+
+    def name(self, host: int) -> str:
+        return self.names.get(host, host_name(host))
+
+    @property
+    def bootstrap(self) -> str:
+        """For clients: the first hosts, by all names that they will have."""
+        names = [*map(host_name, FIRST), *map(self.hosts.address, FIRST)]
+        return ",".join(f"{name}:9092" for name in names)
+
+    @property
+    def login(self) -> dict[str, Any]:
+        """The options of the clients of the user ``shop``."""
+        return {
+            "tls": str(self.folder / "authority.pem"),
+            "credentials": pegel.Scram512("shop", SHOP_PASSWORD),
+        }
+
+    def add_the_user_of_clients(self) -> None:
+        password = self.scratch / "shop.password"
+        password.write_text(SHOP_PASSWORD)
+        self.do("users", "add", "shop", f"--new-password-file={password}")
+        for topic in "orders", "scratch":
+            self.do("rights", "allow", "shop", "write", topic)
+        self.do("rights", "allow", "shop", "read", "orders", "--group=billing")
 
     def pegel(self, *words: str) -> subprocess.CompletedProcess[str]:
         script = '[ ! -e pegel-hosts/admin.env ] || . pegel-hosts/admin.env; exec "$@"'
@@ -36,12 +65,17 @@ class Operator:
             command, cwd=self.scratch, capture_output=True, text=True, check=False
         )
 
-    def plan(self, *words: str) -> None:
-        done = self.pegel("deploy", "plan", *words)
+    def do(self, *words: str) -> str:
+        """The output of a command that has to succeed."""
+        done = self.pegel(*words)
         assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def plan(self, *words: str) -> None:
+        self.do("deploy", "plan", *words)
 
     def copy_and_run(self, script: str, host: int, files_of: int = 0) -> tuple[int, str]:
-        folder = self.folder / host_name(files_of or host)
+        folder = self.folder / self.name(files_of or host)
         return self.hosts.run(host, script, subprocess.check_output(["tar", "-cC", folder, "."]))
 
     def install(self, *hosts: int) -> str:
