@@ -112,9 +112,10 @@ class Node:
         return {int(one.username or ""): (one.hostname or "", one.port or 0) for one in found}
 
     @property
-    def controller_address(self) -> str:
-        host, port = self.controllers[self.node_id]
-        return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+    def voter(self) -> str:
+        """Its own ID@HOST:PORT among the controllers; "" if it is not one of them."""
+        entries = (one.strip() for one in self.settings["controllers"].split(","))
+        return next((one for one in entries if one.startswith(f"{self.node_id}@")), "")
 
 
 class System:
@@ -603,10 +604,9 @@ class Installer:
             if passed - max(responds_since, asked_at) >= FORMING_TIMEOUT:
                 asked_at = passed
                 if self._lacks_vote(node):
-                    voter = f"{node.node_id}@{node.controller_address}"
                     return (
-                        f"a vote: run `pegel cluster quorum add {voter}`, or `pegel cluster "
-                        f"replace --voter {voter}` if a voter is lost"
+                        f"a vote: run `pegel cluster quorum add {node.voter}`, or `pegel cluster "
+                        f"replace --voter {node.voter}` if a voter is lost"
                     )
             if missing != told and passed - told_at >= 2:
                 self._system.say(f"waiting for {node}: {missing}")
@@ -626,7 +626,7 @@ class Installer:
 
     def _lacks_vote(self, node: Node) -> bool:
         """Whether the plan counts it among the controllers, but the running cluster does not."""
-        if node.node_id not in node.controllers:
+        if not node.voter:
             return False
         voters = [voter["id"] for voter in self._ask("quorum").get("voters", ())]
         return bool(voters) and node.node_id not in voters
