@@ -19,10 +19,13 @@ from pegel_deploy.files import SECRET, save
 TRUST_NEW, USE_NEW, DROP_OLD = "trust-new", "use-new", "drop-old"
 
 
+def names_in(certificate: str) -> list[str]:
+    """The names and addresses of the first certificate in this PEM text."""
+    return list(read_certificate(certificates_in(certificate)[0]).names)
+
+
 def is_for(certificate: str, host: str) -> bool:
-    """Whether the first certificate in this PEM text has the host's name or address."""
-    names = read_certificate(certificates_in(certificate)[0]).names
-    return _canonical(host) in map(_canonical, names)
+    return _canonical(host) in map(_canonical, names_in(certificate))
 
 
 def _canonical(host: str) -> str:

@@ -15,7 +15,7 @@ from pegel_broker.local_cluster.layout import new_cluster_id
 from pegel_broker.security.certificate_authority import needs_renewal
 from pegel_deploy import files, settings
 from pegel_deploy import plan as planning
-from pegel_deploy.authority import Authority, is_for
+from pegel_deploy.authority import Authority, is_for, names_in
 from pegel_deploy.files import SECRET, read_if_there, save
 from pegel_deploy.plan import ClusterPlan, Host
 from pegel_deploy.settings import SHARED_FILE, PlanError
@@ -295,10 +295,15 @@ def _write_access(output: Path, plan: ClusterPlan, authority: Authority) -> None
             (etc / "registry.env").unlink(missing_ok=True)
             (etc / "registry.password").unlink(missing_ok=True)
         own = read_if_there(etc / "node.pem")
-        if not own or needs_renewal(own) or not authority.signed(own) or not is_for(own, host.name):
+        if not own or needs_renewal(own) or not authority.signed(own):
             # Operators also look from the host itself.
             names = [host.name, "localhost", "127.0.0.1", "::1"]
-            save(etc / "node.pem", authority.certify(f"node-{host.node_id}", names), SECRET)
+        elif not is_for(own, host.name):
+            # Clients may still call it by its former name, and a wrong certificate stops them.
+            names = [host.name, *names_in(own)]
+        else:
+            continue
+        save(etc / "node.pem", authority.certify(f"node-{host.node_id}", names), SECRET)
 
 
 def _write_monitoring(output: Path, plan: ClusterPlan, trusted: str) -> None:

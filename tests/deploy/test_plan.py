@@ -478,4 +478,4 @@ def test_only_a_renamed_host_gets_a_new_certificate(tmp_path):
     assert not (tmp_path / "old").exists()
     own = x509.load_pem_x509_certificates((tmp_path / "10.0.9.3/etc/node.pem").read_bytes())[0]
     names = own.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-    assert "10.0.9.3" in [str(name.value) for name in names]
+    assert {"10.0.9.3", "old"} <= {str(name.value) for name in names}
