@@ -365,7 +365,7 @@ def _listen_on_one_port(
 def _listen_on_all(
     addresses: Sequence[Address], port: int, optional: Sequence[Address] = ()
 ) -> list[socket.socket]:
-    """Listen on all addresses; an ``optional`` address is skipped if it is in use."""
+    """Listen on all addresses; an ``optional`` address is skipped if it is in use or forbidden."""
     sockets: list[socket.socket] = []
     errors: list[OSError] = []
     with ExitStack() as on_failure:
@@ -378,6 +378,8 @@ def _listen_on_all(
                     _log.warning(
                         "not listening on %s: it is in use", write_address(str(host), port)
                     )
+                elif isinstance(error, PermissionError) and address in optional:
+                    _log.debug("not listening on %s: %s", host, error.strerror)  # a sandbox
                 elif error.errno not in _ABSENT:  # "localhost" is also ::1 on hosts without IPv6
                     raise
                 errors.append(error)

@@ -189,6 +189,22 @@ async def test_a_listener_for_both_families_works_on_a_host_without_ipv6(
         await RealNetwork().listen(asyncio.Protocol, "::1", 0)
 
 
+async def test_a_listener_for_127_0_0_1_works_where_ipv6_is_forbidden(monkeypatch) -> None:
+    create = socket.socket.__init__
+
+    def sandboxed(self, family=-1, *more, **named):
+        if family == socket.AF_INET6:
+            raise OSError(errno.EPERM, "Operation not permitted")
+        create(self, family, *more, **named)
+
+    monkeypatch.setattr(socket.socket, "__init__", sandboxed)
+    listener = await RealNetwork().listen(lambda: _Greeter("one"), "127.0.0.1", 0)
+    assert await _greeting("127.0.0.1", listener.address[1]) == "one greets 127.0.0.1"
+    listener.close()
+    with pytest.raises(PermissionError):
+        await RealNetwork().listen(asyncio.Protocol, "::1", 0)
+
+
 async def test_a_client_behind_a_crowd_is_accepted_within_a_few_turns() -> None:
     """A turn of a busy broker takes 50 ms, so a turn for each connection would take seconds."""
     turn, accepted = 0, Counter[int]()
