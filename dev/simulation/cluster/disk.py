@@ -15,7 +15,7 @@ from typing import Any
 from dev.simulation.cluster.kernel import Scheduler, SimLoop
 from dev.support.disk_habits import DiskWithHabits
 from dev.support.memory_disk import FLUSHES, MemoryNode
-from pegel.runtime.disk import DiskResult
+from pegel.runtime.disk import DiskResult, SyncError
 from pegel_broker.node.storage_part import BOOT_ID_PATH
 
 SECTOR = 512
@@ -74,7 +74,7 @@ class SimDisk(DiskWithHabits):
         if self.failing and call in FLUSHES:
             if call == "sync":
                 self._forget_unsynced(path)
-            raise OSError(errno.EIO, "Input/output error", path)
+            raise SyncError(errno.EIO, "Input/output error", path)
         if self.crash_in is not None and call in self.WRITES:
             self.crash_in -= 1
             if self.crash_in <= 0:
