@@ -8,7 +8,7 @@ import pytest
 
 from dev.support.node import running_node
 from pegel import AsyncClient
-from pegel_broker.monitoring.metrics import group_lag
+from pegel_broker.monitoring.metrics import group_lag, group_retention
 from pegel_tools.health.health import group_problems
 from pegel_tools.health.reading import read_groups
 from pegel_tools.health.unchecked import Gaps
@@ -74,7 +74,7 @@ async def test_a_loss_ends_when_its_offset_is_deleted():
 
 @pytest.mark.parametrize(("limit", "expected"), [(10**9, 0), (120_000, 40)], ids=["small", "full"])
 async def test_only_a_full_log_is_suspected_of_overtaking_a_group(monkeypatch, limit, expected):
-    monkeypatch.setattr(group_lag, "_BEHIND_SECONDS", 0)
+    monkeypatch.setattr(group_retention, "_BEHIND_SECONDS", 0)
     monkeypatch.setattr(group_lag, "INTERVAL", 3_600)
     async with watched_node() as (client, lost):
         await client.create_topic("t", partitions=1, config={"retention.bytes": limit})

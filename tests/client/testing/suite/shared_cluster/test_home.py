@@ -54,7 +54,7 @@ def test_a_new_server_begins_without_the_remains_of_a_killed_one(monkeypatch):
     listeners = []
 
     def start(command, *, pass_fds, stdout, stderr, **options):
-        server = [sys.executable, "-m", "pegel.testing.suite.cluster_server"]
+        server = [sys.executable, "-P", "-m", "pegel.testing.suite.cluster_server"]
         assert command == [*server, wanted.key, str(pass_fds[0]), "2", "", "a=1"]
         assert stdout.name == stderr.name == str(home.data / "keeper.log")
         # The server outlives this process, its terminal and its working directory.
