@@ -355,17 +355,20 @@ def _listen_on_one_port(
     """Listen on those of the addresses that this host has. Raises OSError."""
     for _ in range(0 if port else _PORT_ATTEMPTS):
         try:
-            return _listen_on_all([*named, *other], port)
+            return _listen_on_all([*named, *other], port, optional=other, may_be_in_use=False)
         except OSError as error:
             if error.errno != errno.EADDRINUSE:
                 raise
-    return _listen_on_all([*named, *other], port, optional=other)
+    return _listen_on_all([*named, *other], port, optional=other, may_be_in_use=True)
 
 
 def _listen_on_all(
-    addresses: Sequence[Address], port: int, optional: Sequence[Address] = ()
+    addresses: Sequence[Address], port: int, *, optional: Sequence[Address], may_be_in_use: bool
 ) -> list[socket.socket]:
-    """Listen on all addresses; an ``optional`` address is skipped if it is in use or forbidden."""
+    """Listen on all addresses.
+
+    An ``optional`` address is skipped if it is forbidden, or with ``may_be_in_use`` if it is taken.
+    """
     sockets: list[socket.socket] = []
     errors: list[OSError] = []
     with ExitStack() as on_failure:
@@ -374,7 +377,7 @@ def _listen_on_all(
             try:
                 listening = _listen(address.family, (host, port, *scope))
             except OSError as error:
-                if error.errno == errno.EADDRINUSE and address in optional:
+                if error.errno == errno.EADDRINUSE and address in optional and may_be_in_use:
                     _log.warning(
                         "not listening on %s: it is in use", write_address(str(host), port)
                     )
