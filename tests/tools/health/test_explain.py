@@ -20,7 +20,7 @@ from pegel.admin.types import (
     Reassignment,
     TopicDescription,
 )
-from pegel.monitoring.reasons import Reason
+from pegel.monitoring.reasons import Election, Reason
 from pegel.types import TopicPartition
 from pegel_tools.cli.explain import _sentence, clock_time
 from pegel_tools.cli.quorum import _print
@@ -225,6 +225,19 @@ def test_a_leader_chosen_by_its_log() -> None:
     assert found.timeline[-1][1] == (
         f"t-0: broker 2 leads, epoch 5, 2 joined the in-sync replicas ({words}: {ends}); in sync: 2"
     )
+
+
+@pytest.mark.parametrize(
+    ("reason", "election", "warns"),
+    [
+        (Reason.LOG_ENDS_COMPARED, Election.UNCLEAN, True),
+        (Reason.SYNCED_REPLICA_RETURNED, Election.ELIGIBLE, False),
+    ],
+)
+def test_the_first_line_after_a_power_cut_says_whether_records_may_be_lost(reason, election, warns):
+    elected = _change((-1, ()), (2, (2,)), reason, detail="broker 2 ends at 0", election=election)
+    found = explain_partition("t", _partition(2, (2,)), 2, {2, 3}, (), [elected])
+    assert found.why.endswith("so acknowledged records may be lost") == warns
 
 
 def test_the_brokers_needed_to_elect_a_leader_are_named() -> None:

@@ -29,6 +29,8 @@ from pegel_tools.health.damage import advice_on, with_repair
 from pegel_tools.health.elections import any_of, awaited_after, has_live_replica, how_to_end_wait
 from pegel_tools.health.rebuilds import Rebuild
 
+_UNCLEAN = "the election was unclean, so acknowledged records may be lost"
+
 # Explanations of the controller's keywords for causes. Unknown ones are shown as they are.
 CAUSES: Mapping[str, str] = {
     Reason.KILLED: "its process had exited: its connection closed and its port refused new ones",
@@ -341,7 +343,8 @@ def _why(
         Reason.SYNCED_REPLICA_RETURNED,
         Reason.QUORUM_RECOVERED,
     }:
-        return f"{leads}: {CAUSES[elected.reason]} ({elected.detail})"
+        risk = f"; {_UNCLEAN}" if elected.election == Election.UNCLEAN else ""
+        return f"{leads}: {CAUSES[elected.reason]} ({elected.detail}){risk}"
     if elected.reason in {
         Reason.PREFERRED,
         Reason.MOVED,
@@ -362,7 +365,7 @@ def _has_lost_disk(elected: ClusterEvent, own: Sequence[ClusterEvent]) -> bool:
 
 def _how_chosen(elected: ClusterEvent, replicas: Sequence[int]) -> str:
     if elected.election == Election.UNCLEAN:
-        return "the election was unclean, so acknowledged records may be lost"
+        return _UNCLEAN
     if elected.election == Election.ELIGIBLE:
         return "it had left the in-sync replicas, but has all committed records"
     if elected.leader not in elected.old_isr:  # in an event of an earlier release
