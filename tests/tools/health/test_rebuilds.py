@@ -150,7 +150,9 @@ def test_a_note_comes_before_the_bound_on_replicas(most, told):
     verdict = judge(facts(*[(1, 2, 3)] * 20, brokers=3, dead=(), nodes=nodes))
     notes = [problem for problem in verdict.problems if problem.kind == "many replicas"]
     assert [note.health for note in notes] == [Health.HEALTHY] * bool(told)
-    assert all(note.text.startswith("broker 1 has 20 replicas") for note in notes)
+    start = f"broker 1 has 20 replicas, and its bound is {most}: "
+    assert all(note.text.startswith(start) for note in notes)
+    assert all("broker.replicas.max" in note.remedy for note in notes)
     assert all(note.text.endswith(told) for note in notes)
 
 

@@ -34,10 +34,13 @@ def capacity_problems(
             continue
         consequence = "it gets no more" if count >= most else "beyond that, new ones are refused"
         text = (
-            f"broker {node.node_id} has {counted(count, 'replica')}, and room for {most:,} "
-            f"(broker.replicas.max): {consequence}"
+            f"broker {node.node_id} has {counted(count, 'replica')}, and its bound is {most:,}: "
+            f"{consequence}"
         )
-        remedy = "delete topics, give it more memory, or add brokers and run pegel cluster balance"
+        remedy = (
+            "delete topics, give it more memory (and raise broker.replicas.max, if you have set "
+            "that), or add brokers and run pegel cluster balance"
+        )
         about = {"broker": node.node_id, "n": count, "replicas_max": most}
         found.append(Problem(Health.HEALTHY, text, remedy, "many replicas", about))
     return found
