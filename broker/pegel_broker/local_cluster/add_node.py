@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -144,7 +145,7 @@ def add(
 def _running_cluster(directory: Path, data_dir: str) -> Layout:
     """Raises click.ClickException if there is no cluster, or none that is running."""
     found = load(directory)
-    start = f"`pegel up --data-dir {data_dir}`"
+    start = f"`pegel up --data-dir {shlex.quote(data_dir)}`"
     if found is None:
         raise click.ClickException(
             f"{directory} contains no cluster of `pegel up`. To add a broker to a cluster that was "

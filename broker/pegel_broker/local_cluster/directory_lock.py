@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 import time
 from collections.abc import Iterable, Mapping
 from pathlib import Path
@@ -27,10 +28,11 @@ def claim(directory: Path) -> Lock:
     try:
         lock = RealDisk().lock(str(directory / FILE))
     except LockedError as error:
+        quoted = shlex.quote(str(directory))
         raise click.ClickException(
             f"another `pegel up` (pid {error.holder}) is running the cluster in {directory}: stop "
             f"it first (Ctrl-C there, or kill {error.holder}). To restart a single node that has "
-            f"stopped, use `pegel server --config {directory}/node-N/server.properties`"
+            f"stopped, use `pegel server --config {quoted}/node-N/server.properties`"
         ) from None
     deadline = time.monotonic() + NODES_WAIT
     while running := _running(directory):

@@ -6,6 +6,7 @@ again. If too many are lost, no leader could ever be elected, so an error is bet
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Collection
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -38,9 +39,10 @@ def require_majority(directory: Path, layout: Layout) -> None:
         names = ", ".join(f"node-{i}" for i in sorted(lost))
         help_ = "Restore them from a backup, or start a new cluster in another --data-dir"
         if furthest is not None:
+            config = shlex.quote(str(furthest.parent / "server.properties"))
             help_ = (
                 "Restore them from a backup or, if they are permanently lost, continue without "
-                f"them: pegel cluster quorum recover --config {furthest.parent}/server.properties"
+                f"them: pegel cluster quorum recover --config {config}"
             )
         raise click.ClickException(
             f"{names} in {directory}: the metadata log (raft) is missing, and {left} out of "

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
@@ -64,14 +65,15 @@ def lines(
     if not _is_found_by_default(layout):
         found.append(f"reach it: export PEGEL_BOOTSTRAP={bootstrap}")
     if encrypts:
-        found.append(f"encrypted: export PEGEL_TLS_CA={authority}")
+        found.append(f"encrypted: export PEGEL_TLS_CA={shlex.quote(str(authority))}")
         found.append(
             f"other clients: security.protocol={'SASL_SSL' if logs_in else 'SSL'} "
             f"ssl.ca.location={authority} (Java: ssl.truststore.type=PEM "
             f"ssl.truststore.location={authority})"
         )
     if logs_in:
-        found.append(f"log in: export PEGEL_USER={ADMIN} PEGEL_PASSWORD_FILE={password}")
+        file = shlex.quote(str(password))
+        found.append(f"log in: export PEGEL_USER={ADMIN} PEGEL_PASSWORD_FILE={file}")
     metrics = (f"http{'s' * encrypts}://{node['http']}/metrics" for node in nodes)
     found.append(f"metrics: {' '.join(metrics)}")
     return found

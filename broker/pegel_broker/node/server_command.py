@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import sys
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
@@ -185,7 +186,7 @@ def server(
         if (parent / "raft").is_dir():
             raise click.UsageError(
                 f"{config.data_dir} is only a part of a node's data directory: "
-                f"use --data-dir {parent}"
+                f"use --data-dir {shlex.quote(str(parent))}"
             )
         raise click.UsageError(
             f"{config.data_dir} contains data of Apache Kafka, which Pegel cannot import: use "

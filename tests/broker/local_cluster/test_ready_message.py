@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 
 import pytest
@@ -56,6 +57,19 @@ def test_a_cluster_with_tls_prints_the_ca_certificate(
     )
     assert len(others) == 2 + users
     assert _said(tmp_path, page="")[0].startswith("see it in a browser: https://127.0.0.1:9094/ (")
+
+
+def test_a_shell_reads_the_exports_whatever_the_folder_is_called(tmp_path: Path) -> None:
+    folder = tmp_path / "Ann's site (1)"
+    folder.mkdir()
+    (folder / "authority.pem").touch()
+    (folder / "users").touch()
+    exports = [line.partition(": export ")[2] for line in _said(folder)]
+    assert shlex.split(" ".join(exports)) == [
+        f"PEGEL_TLS_CA={folder}/authority.pem",
+        "PEGEL_USER=admin",
+        f"PEGEL_PASSWORD_FILE={folder}/admin.password",
+    ]
 
 
 def test_a_node_that_was_added_but_does_not_vote_is_listed_with_the_command() -> None:

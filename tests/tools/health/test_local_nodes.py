@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import fcntl
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -37,6 +38,11 @@ def test_a_dead_node_is_restarted_or_created_again(here: LocalNodes) -> None:
     assert here.way_back(1) == "pegel server --config pegel-data/node-1/server.properties"
     assert here.way_back(2) == "restart `pegel up`: it creates node 2 again"
     assert here.way_back(6) == here.start(2) == NOWHERE.way_back(1) == ""
+
+
+def test_the_command_quotes_a_folder_with_a_space(here: LocalNodes) -> None:
+    here = replace(here, directory=Path("pegel-data").rename("my data"))
+    assert here.start(1) == "pegel server --config 'my data/node-1/server.properties'"
 
 
 def test_a_silent_node_that_still_has_a_process_is_resumed(here: LocalNodes) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -32,7 +33,9 @@ class LocalNodes:
     def start(self, node_id: int) -> str:
         """The command that starts a node again, or "" if unknown."""
         file = self._properties(node_id)
-        return f"pegel server --config {file}" if node_id in self.roles and file.exists() else ""
+        if node_id not in self.roles or not file.exists():
+            return ""
+        return f"pegel server --config {shlex.quote(str(file))}"
 
     def resume_or_start(self, node_id: int) -> str:
         """Like ``start``, but a silent node that still has a process cannot be started."""
