@@ -240,6 +240,13 @@ def test_the_first_line_after_a_power_cut_says_whether_records_may_be_lost(reaso
     assert found.why.endswith("so acknowledged records may be lost") == warns
 
 
+@pytest.mark.parametrize("reason", [Reason.DISK_STALLED, Reason.LOG_DIRECTORY_FAILED])
+def test_a_bad_disk_is_not_blamed_on_the_new_leader(reason) -> None:
+    elected = _change((1, (1, 2, 3)), (2, (2, 3)), reason)
+    found = explain_partition("t", _partition(2, (2, 3)), 2, {2, 3}, (), [elected])
+    assert f"because broker 1, the previous leader, dropped out: {CAUSES[reason]};" in found.why
+
+
 def test_the_brokers_needed_to_elect_a_leader_are_named() -> None:
     killed = _change((3, (3,)), (-1, ()), "hung")
     lost = _change(

@@ -113,6 +113,13 @@ _PAST: Mapping[str, str] = {
     Reason.UNREGISTERED: "was removed",
     Reason.PAGE_CACHE_LOST: "lost its page cache",
 }
+# Causes whose sentence speaks of the previous leader as "it", which would read as the new one.
+_OF_THE_PREVIOUS_LEADER = {
+    Reason.FENCED,
+    Reason.DISK_STALLED,
+    Reason.LOG_DIRECTORY_FAILED,
+    Reason.REPLICA_FAILED,
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -378,6 +385,9 @@ def _how_chosen(elected: ClusterEvent, replicas: Sequence[int]) -> str:
 def _cause_of(event: ClusterEvent) -> str:
     if event.reason in _OF_A_BROKER and event.old_leader >= 0:
         return f"broker {event.old_leader}, the previous leader, {_PAST[event.reason]}"
+    if event.reason in _OF_THE_PREVIOUS_LEADER and event.old_leader >= 0:
+        cause = CAUSES[event.reason]
+        return f"broker {event.old_leader}, the previous leader, dropped out: {cause}"
     return CAUSES.get(event.reason, event.reason or "of an unknown cause")
 
 
