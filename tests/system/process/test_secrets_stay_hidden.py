@@ -36,6 +36,7 @@ COMMANDS = [
     f"cluster configs --set ssl.key.password:{SECRET}",
     f"topics create t --config sasl.password={SECRET}",
     f"consume t --exit-at-end --schema-registry http://{LOGIN}",
+    "produce t --value-schema latest --schema-registry http://127.0.0.1:1",
     f"monitor --alertmanager http://{LOGIN}",
     f"monitor --node http://{LOGIN}",
     "server --check --config node.properties",
@@ -61,6 +62,7 @@ def test_no_output_has_the_secret(cluster, tmp_path, command):
     for name, text in FILES.items():
         (tmp_path / name).write_text(text)
     variables = dict.fromkeys(VARIABLES.split(), SECRET)
+    variables["PEGEL_SCHEMA_REGISTRY_USER_INFO"] = f"ann:{SECRET}"
     if "--user" not in command or "-file" in command:
         del variables["PEGEL_PASSWORD"]
     done = subprocess.run(

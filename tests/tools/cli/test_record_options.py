@@ -58,3 +58,14 @@ def test_any_bytes_can_be_written_in_a_format():
     for bad in "%s%", "%q", r"%s\x1", "json":
         with pytest.raises(ValueError, match=r"not one of|no placeholder"):
             RecordFormat(bad)
+
+
+@pytest.mark.process
+async def test_only_a_group_without_offsets_is_told_that_it_skips_records():
+    async with node_and_commands() as (client, run):
+        await client.create_topic("t", partitions=1)
+        await client.send("t", b"old")
+        await client.admin.alter_group_offsets("known", {("t", 0): 0})
+        assert "skips all earlier records" in (await run("consume t -g new -e")).err
+        done = await run("consume t -g known -e")
+        assert (done.out, done.err) == ("old\n", "")

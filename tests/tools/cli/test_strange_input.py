@@ -376,3 +376,14 @@ async def test_a_separator_that_looks_like_a_key_gets_a_warning(separator, warns
         code, _, err = await pegel(cluster, "produce", "t", "-K", separator, stdin=b"a123::\tb\n")
     assert code == 0
     assert ("to give the records this key, use --key" in err) == warns
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("data", [b"", b"\n"])
+async def test_a_key_is_deleted_by_an_empty_line_but_not_by_empty_input(data) -> None:
+    async with fake_cluster() as cluster:
+        log = cluster.add_topic("t").partitions[0]
+        code, _, err = await pegel(cluster, "produce", "t", "--key", "k", "-Z", stdin=data)
+    assert code == 0
+    assert [decode_batch(batch[1]).values for batch in log.batches] == [[None]] * len(data)
+    assert ("no tombstone was written" in err) == (not data)

@@ -186,6 +186,8 @@ def consume(
 
     async def work() -> None:
         async with connect(bootstrap, timeout, metadata_max_age=look_again) as client:
+            if group is not None and exit_at_end and not from_beginning:
+                await _warn_if_new(client, group, timeout)
             with arguments_checked():
                 consumer = client.consumer(
                     *(() if partition else topics),
@@ -261,6 +263,20 @@ async def _seek(consumer: Consumer, offset: int | None, timestamp: int | None) -
             wanted = await find_last_records(consumer, -offset, starts, ends)
     for tp, end in ends.items():
         consumer.seek(tp, min(max(starts[tp], wanted[tp]), end))
+
+
+async def _warn_if_new(client: AsyncClient, group: str, timeout: float) -> None:
+    """Say that a group without offsets is about to skip everything."""
+    from pegel.errors import PegelError
+
+    with suppress(PegelError):  # the consumer meets the same error, and reports it
+        if await client.admin.group_offsets(group, timeout=min(timeout, _SILENCE)):
+            return
+        echo(
+            f"pegel: group {group} has no offsets, so it starts at the end and skips all earlier "
+            "records; to read them, give a new group --from-beginning",
+            err=True,
+        )
 
 
 def _check_range(

@@ -278,6 +278,12 @@ def produce(
             await job.close()
         if ended:
             fail("; ".join(filter(None, [ended, job.told()])))
+        if tombstones and key is not None and not job.acknowledged:
+            echo(
+                "pegel: the input is empty, so no tombstone was written; to delete the key, pass "
+                "an empty line, as `echo | pegel produce …` does",
+                err=True,
+            )
         job.report(as_json)
 
     run(work())
