@@ -69,8 +69,9 @@ def check_replaceable(
         )
     if cramped := {p.partition.topic for p in others if p.has_leader}:
         reasons.append(
-            f"there is no spare broker for {name_topics([*cramped])}: add a broker, or keep fewer "
-            "replicas with `pegel topics alter TOPIC --replication N`"
+            f"there is no spare broker for {name_topics([*cramped])}: add a broker (in a local "
+            "cluster with `pegel cluster add --controller`), or keep fewer replicas with "
+            "`pegel topics alter TOPIC --replication N`"
         )
     raise PlanError(f"node {lost} cannot be replaced: {'. Also, '.join(reasons)}")
 
