@@ -391,7 +391,8 @@ group_offsets = BROKER.gauge(
 group_members = BROKER.gauge("group_members", "Members of a group whose lag is exported.", "group")
 group_rebalances = BROKER.counter(
     "group_rebalances_by_group_total",
-    "Rebalances of a group whose lag is exported: its generation, or its epoch.",
+    "Rebalances of a group: its generation, or its epoch. For the groups whose lag is exported, "
+    "and the 1,000 newest that have committed nothing.",
     "group",
 )
 group_catch_up = BROKER.gauge(

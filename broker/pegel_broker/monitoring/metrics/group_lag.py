@@ -131,7 +131,9 @@ class GroupLag:
         # Likewise, only for groups with unread records that retention will delete.
         self.retention_used: dict[Key, float] = {}
         self.members: dict[str, int] = {}  # likewise, by group
-        self.shown: dict[str, Group] = {}  # likewise
+        # Likewise: the groups whose rebalances are exported. One that fails before its first commit
+        # has no lag to show, but may well be the one that keeps rebalancing.
+        self.shown: dict[str, Group] = {}
         self.dropped = 0
         self._world = world
         self._replicas = replicas
@@ -202,14 +204,17 @@ class GroupLag:
         self._speeds.keep(chosen)
         self._losses.keep(chosen)
         self._first_ends = {key: ends for key, ends in self._first_ends.items() if key in chosen}
-        self.shown = {one.group.group_id: one.group for one in chosen.values()}
-        self.members = {name: len(group.members) for name, group in self.shown.items()}
+        self.members = {one.group.group_id: len(one.group.members) for one in chosen.values()}
 
     async def _choose(self) -> dict[Key, GroupTopic]:
         ranking = Ranking(self._replicas.image, self._further, MAX_SERIES)
+        uncommitted: dict[str, Group] = {}
         for group in reversed(list(self.groups())):  # newest first, as they would displace the rest
             await self._give_way(1 + ranking.add(group) + len(group.members))
+            if not len(group.offsets) and len(uncommitted) < MAX_SERIES:
+                uncommitted[group.group_id] = group
         self.dropped = ranking.dropped
+        self.shown = uncommitted | {one.group.group_id: one.group for one in ranking.first()}
         return {one.key: one for one in ranking.first()}
 
     async def _look_at(

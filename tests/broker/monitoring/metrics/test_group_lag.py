@@ -332,3 +332,12 @@ async def test_unread_records_use_up_the_retention(config, used) -> None:
             await lag.look()
             expected = {("behind", TOPIC): used} if used else {}
             assert lag.retention_used == pytest.approx(expected)
+
+
+async def test_a_group_that_has_left_without_a_commit_is_shown_for_its_rebalances() -> None:
+    async with Replicas(1) as replicas:
+        _create_one_on_each(replicas)
+        async with _coordinator(replicas.members[1], {"reads": {0: 0}}) as lag:
+            _add_finished(lag, "crashes", {})
+            await lag.look()
+            assert (set(lag.shown), set(lag.members)) == ({"reads", "crashes"}, {"reads"})
