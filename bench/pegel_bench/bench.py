@@ -41,8 +41,8 @@ _JVM_STEP_SECONDS = 10.0
 # By default, brokers forget a client's traffic after 11 windows of a second.
 QUOTA_SECONDS = 11.0
 QUOTA_NOTE = (
-    "a quota has throttled the bench, so the figures show that quota and not what the cluster can "
-    "do; `pegel quotas list` shows the quotas"
+    "a quota has throttled the bench, so the figures neither compare with each other nor show what "
+    "the cluster can do; `pegel quotas list` shows the quotas"
 )
 # Apache Kafka's controller accepts at most 10,000 changes at once.
 _PARTITIONS_AT_ONCE = 5_000

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.own_programs import module_command
-from pegel_deploy.monitor import configuration, grafana_settings, programs
+from pegel_deploy.monitor import configuration, grafana_settings, own_rules, programs
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.discovery import Finder
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
@@ -183,7 +183,11 @@ class Stack:
             f"--storage.tsdb.path={self._history}",
             "--log.level=warn",
         ]
-        self._processes.start("Prometheus", command, f"http://{address}/-/ready")
+        try:
+            self._processes.start("Prometheus", command, f"http://{address}/-/ready")
+        except MonitorError as error:  # The user has to correct the rule file, not its copy.
+            copies = str(file.with_name(own_rules.FOLDER))
+            raise MonitorError(error.message.replace(copies, own_rules.FOLDER)) from None
         # Debian's build has its pages under /classic, and reports a missing one with status 200.
         for alerts in f"http://{address}/alerts", f"http://{address}/classic/alerts":
             if b"<html" in (fetch(alerts) or b""):

@@ -70,6 +70,8 @@ def _with_tombstones(split: Split) -> Split:
 def _separator(context: click.Context, _option: click.Parameter, text: str | None) -> str | None:
     """Accept ``-k`` too, which other tools use for the key itself."""
     short: str | None = side_value(context, "short_separator")
+    if None not in (short, text) and short != text:
+        echo("pegel: -k is another name for -K, and is ignored; for a key, use --key", err=True)
     name, chosen = ("-k", short) if text is None else ("-K", text)
     if chosen is not None and any(map(str.isalnum, chosen.replace("\\t", ""))):
         echo(
