@@ -51,3 +51,28 @@ async def test_the_last_empty_batch_takes_the_consumer_to_its_limit(is_cached, l
     found = skip_empty_batches(read_from(0), read_from)
     found = found if isinstance(found, ReadResult) else await found
     assert (found.first_offset, found.next_offset) == (limit - 1, limit)
+
+
+@pytest.mark.parametrize("place", range(3))
+async def test_a_record_beside_empty_batches_is_not_skipped(place):
+    h, settings = Harness(), config(cleanup_policy="compact")
+    manager = await h.manager(settings)
+    log = manager.create("t", 0, TOPIC_ID)
+    header = read_header(records(b"gone"))._replace(partition_leader_epoch=0)
+    for offset in range(4):
+        if offset in (place, 3):
+            log.append_as_leader(records(b"kept", keys=[b"key"]), 0, NOW)
+        else:
+            log.append_as_follower(bytes(empty_batch(header._replace(base_offset=offset))))
+        if offset == 2:
+            log.roll(NOW)
+    await settle(log)
+    await manager.close()
+    log = (await h.manager(settings)).get("t", 0)  # A file gives all its batches in one buffer.
+
+    def read_from(offset):
+        return log.read(offset, 1 << 20, limit_offset=4)
+
+    found = skip_empty_batches(read_from(0), read_from)
+    found = found if isinstance(found, ReadResult) else await found
+    assert found.first_offset <= place < found.next_offset
