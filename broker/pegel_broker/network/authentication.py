@@ -116,12 +116,15 @@ async def reset_users(config: NodeConfig, world: World, broker: Broker) -> None:
     except (OSError, ValueError) as error:
         _log.error("no password was reset: %s", error)
         return
+    existing = set(broker.image.credentials)
     request = AlterCredentialsRequest(await _credentials(world, users))
     for result in (await _save(broker, request, f"the users of {path}")).results:
         if result.error:
             _log.error("%s: user %r: %s", path, result.user, result.message)
-        else:
+        elif result.user in existing:
             _log.warning("the password of user %r was reset from %s", result.user, path)
+        else:
+            _log.warning("user %r did not exist, and was created from %s", result.user, path)
 
 
 async def _save(

@@ -53,6 +53,8 @@ def test_the_last_administrator_stays_and_has_a_way_back(tmp_path, rights):
         with login(pegel.Scram512("admin", "reset")) as client:
             client.admin.set_user("admin", "changed")
         assert not file.exists()
+        log = (file.parent / "node.log").read_text()
+        assert ("'admin' was reset" if rights else "'admin' did not exist, and was created") in log
         restart()
         with login(pegel.Scram512("admin", "changed")) as client:
             assert client.admin.describe_users()
