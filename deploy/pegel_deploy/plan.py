@@ -140,9 +140,10 @@ def arrange(
     if len({name.lower() for name in names}) < len(names):
         raise PlanError("a host is named twice: each runs one node")
     if missing := sorted(set(known) - set(names)):
+        verb = "belongs" if len(missing) == 1 else "belong"
         raise PlanError(
-            f"{', '.join(missing)} belongs to this cluster: name all of its hosts. If it has left "
-            "the cluster for good, delete its folder first; if it has a new name, rename its folder"
+            f"{', '.join(missing)} {verb} to this cluster: name all of its hosts. If a host has "
+            "left for good, delete its folder first; if it has a new name, rename its folder"
         )
     new = set(arbiters) - set(known)
     lacks_voter = sum(roles != OBSERVER for _, roles in known.values()) % 2 == 0
@@ -151,8 +152,8 @@ def arrange(
         if has_records or (name in new and (len(new) > 1 or not lacks_voter)):
             raise PlanError(
                 f"--arbiter {name}: only the first plan chooses the voters. A new host can take "
-                "the place of one that has left: delete that one's folder first. If no host has "
-                "been installed yet, give another --output"
+                "the place of one that has left: delete that one's folder, and name all hosts "
+                "that stay. If no host has been installed yet, give another --output"
             )
     voters = 0 if known else voters_among(len(names)) - len(set(arbiters))
     voting = [name for name in names if name not in arbiters][: max(0, voters)]

@@ -461,6 +461,7 @@ def test_a_new_arbiter_takes_the_place_of_one_that_has_left(tmp_path):
     assert _plan(tmp_path, "a", "b", "--arbiter=old") == ""
     assert "delete its folder" in _plan(tmp_path, "a", "b", "--arbiter=new")
     shutil.rmtree(tmp_path / "old")
+    assert "name all hosts that stay" in _plan(tmp_path, "--arbiter=new")
     assert "only the first plan" in _plan(tmp_path, "a", "b", "--arbiter=new", "--arbiter=more")
     assert _plan(tmp_path, "a", "b", "--arbiter=new") == ""
     assert _settings(tmp_path, "new")["process.roles"] == "controller"
