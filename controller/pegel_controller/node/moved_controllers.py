@@ -78,12 +78,20 @@ class MovedControllers:
                 await self._follow(node_id, configured)
 
     async def _follow(self, node_id: int, configured: Address) -> None:
-        is_missing = node_id not in self._addresses.moved and node_id in self._links.unreachable()
-        if is_missing and await self._links.answers_at(node_id, configured):
-            self._move(node_id, configured)
+        if await self._answers_only_at(node_id, configured):
+            # Both addresses may lead to it. After its restart, the link needs a moment to notice.
+            await asyncio.sleep(CHECK_INTERVAL)
+            if await self._answers_only_at(node_id, configured):
+                self._move(node_id, configured)
         if node_id in self._addresses.moved and self._leadership.active:
             with suppress(RpcError):  # the next active controller stores it
                 await self._leadership.record(ControllerRegisteredRecord(node_id, *configured))
+
+    async def _answers_only_at(self, node_id: int, configured: Address) -> bool:
+        def is_missing() -> bool:
+            return node_id not in self._addresses.moved and node_id in self._links.unreachable()
+
+        return is_missing() and await self._links.answers_at(node_id, configured) and is_missing()
 
     def _move(self, node_id: int, configured: Address) -> None:
         if self._addresses.move(node_id):
