@@ -187,6 +187,7 @@ class Node:
             secrets=secrets,
             log_id=lambda: directory.log_id or (controller.log_id() if controller else ""),
             may_follow=self._may_follow,
+            configured=self._configured_controllers,
         )
         self._add(channel).start()
         if not cluster_id:

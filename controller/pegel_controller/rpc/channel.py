@@ -62,7 +62,8 @@ class ControllerChannel:
 
     A broker that was down for long may not know any of the current voters. So a controller that
     does not lead returns the leader's address, and after a while without success the initially
-    configured controllers are tried as well, even those that have left.
+    configured controllers are tried as well, even those that have left. So is the address in
+    ``configured`` of a controller that is known at another one: it may have moved since.
 
     ``on_connected`` is called whenever a search ends, ``on_refused_hello`` when a controller
     rejects this node as such. ``on_broken`` is called when the other end closes or resets the
@@ -90,6 +91,7 @@ class ControllerChannel:
         secrets: NodeSecrets | None = None,
         log_id: Callable[[], str] = str,
         may_follow: Callable[[str, str], bool] = lambda _recovery, _time: True,
+        configured: Mapping[int, tuple[str, int]] | None = None,
     ) -> None:
         if not controllers:
             raise ValueError("a broker needs the address of at least one controller")
@@ -101,6 +103,7 @@ class ControllerChannel:
         self._world = world
         self._node_id = node_id
         self._first = dict(controllers)
+        self._configured = dict(configured or {})
         self._controllers = dict(sorted(controllers.items()))
         self._cluster_id = cluster_id
         self._may_follow = may_follow
@@ -292,6 +295,8 @@ class ControllerChannel:
                 # A controller that hangs must not delay the search: its successor would fence this
                 # broker. So the next one is called too.
                 call = self._call_controller(target, address)
+                if back_off >= BACK_OFF_MAX and self._configured.get(target, address) != address:
+                    self._call_controller(target, self._configured[target], is_guess=True)
                 await asyncio.wait([call], timeout=UNREACHED_PAUSE)
             if self._connection is not None:
                 tried = 0
@@ -308,11 +313,14 @@ class ControllerChannel:
                 await asyncio.sleep(back_off)
                 back_off = min(2 * back_off, BACK_OFF_MAX)
 
-    def _call_controller(self, target: int, address: tuple[str, int]) -> asyncio.Task[None]:
+    def _call_controller(
+        self, target: int, address: tuple[str, int], *, is_guess: bool = False
+    ) -> asyncio.Task[None]:
         """Return the task that calls this controller; start one unless it is running."""
         self._dialing = {key: task for key, task in self._dialing.items() if not task.done()}
         if (target, address) not in self._dialing:
-            work = self._connect_if_active(target, address)
+            connect = self._connect_if_moved if is_guess else self._connect_if_active
+            work = connect(target, address)
             self._dialing[target, address] = asyncio.create_task(work, name="controller-search")
         return self._dialing[target, address]
 
@@ -328,6 +336,17 @@ class ControllerChannel:
             called_id=target,
         )
         return await open_rpc(network, self, address, hello, self._secrets)
+
+    async def _connect_if_moved(self, target: int, address: tuple[str, int]) -> None:
+        """Try an address that may be outdated, so that a failure or a stranger means nothing."""
+        with suppress(OSError, RpcError):
+            opened = await dial(
+                self._world.network, partial(self._attempt, target, address), discard_rpc
+            )
+            if opened is not None and are_different(self.log_id(), opened[1].log_id):
+                discard_rpc(opened)
+            elif opened is not None:
+                self._use_if_active(target, *opened)
 
     async def _connect_if_active(self, target: int, address: tuple[str, int]) -> None:
         """Use the controller at ``address``, which should be ``target``, if it is active."""
@@ -347,9 +366,12 @@ class ControllerChannel:
         except (OSError, RpcError) as error:
             self._on_unreached(target, error)
             return
-        if opened is None:
-            return
-        connection, response = opened
+        if opened is not None:
+            self._use_if_active(target, *opened)
+
+    def _use_if_active(
+        self, target: int, connection: RpcConnection, response: HelloResponse
+    ) -> None:
         self._unreached.pop(target, None)
         self._silent.add(target)  # unless it is the one that has answered
         self._silent.discard(response.node_id)

@@ -240,6 +240,40 @@ async def test_a_broker_tries_the_initial_controllers_if_no_other_responds(
         await channel.close()
 
 
+async def test_a_broker_finds_controllers_that_have_moved_to_their_configured_addresses(
+    tmp_path: Path,
+) -> None:
+    async with running_cluster(tmp_path) as cluster:
+        active = await cluster.active()
+        stored = {node_id: ("127.0.0.1", free_port()) for node_id in cluster.voters}
+        channel = ControllerChannel(real_world(11), 11, stored, str, configured=cluster.voters)
+        channel.start()
+        assert (await status(channel)).leader_id == active.node_id
+        await channel.close()
+
+
+async def test_another_cluster_at_an_outdated_address_does_not_reject_a_broker(
+    tmp_path: Path,
+) -> None:
+    async with running_cluster(tmp_path) as cluster:
+        await cluster.active()
+        refusals, called = [], []
+        greet = cluster.nodes[1].greet
+        cluster.nodes[1].greet = lambda hello: called.append(hello.node_id) or greet(hello)
+        channel = ControllerChannel(
+            real_world(11),
+            11,
+            {1: ("127.0.0.1", free_port())},
+            lambda: "another cluster",
+            on_refused_hello=refusals.append,
+            configured=cluster.voters,
+        )
+        channel.start()
+        await until(lambda: called.count(11) > 1, "the broker has tried the outdated address twice")
+        assert (refusals, channel.controller_id) == ([], -1)
+        await channel.close()
+
+
 @pytest.mark.ci
 async def test_a_running_controller_is_added_only_with_its_own_address(tmp_path: Path) -> None:
     async with running_cluster(tmp_path) as cluster:
