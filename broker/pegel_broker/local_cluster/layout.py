@@ -17,6 +17,7 @@ from pegel.runtime.disk_retry import lacks_room
 from pegel.runtime.free_ports import HOST, RANGE, Ports
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted
+from pegel.runtime.secret_settings import holds_secret
 from pegel_broker.local_cluster.directory_lock import NODE_LOCK, holder, last_holder
 from pegel_broker.local_cluster.raft_files import has_entries, was_heard_of
 from pegel_broker.membership.local_nodes import joined_controllers, removed_brokers
@@ -277,13 +278,7 @@ def settings_before(directory: Path, layout: Layout) -> list[dict[str, str]]:
 
 def secrets_in(settings: Mapping[str, str]) -> set[str]:
     """The names of settings with secret values, such as the password of a key."""
-    from pegel_controller.config import ConfigType, broker_key
-
-    return {
-        name
-        for name in settings
-        if (key := broker_key(name)) is not None and key.type is ConfigType.PASSWORD
-    }
+    return {name for name in settings if holds_secret(name)}
 
 
 def require_login(directory: Path) -> None:

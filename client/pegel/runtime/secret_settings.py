@@ -6,10 +6,12 @@ import re
 from typing import Any
 
 HIDDEN = "[hidden]"
-# These cover the passwords, private keys and tokens of Kafka, Java's clients and librdkafka.
+# These cover the passwords, private keys and tokens of Kafka, Java's clients and librdkafka. Kafka
+# also treats certificates that are given as text as secrets.
 _SECRET_NAME = re.compile(
     r"(password|passphrase|secret|secret\.key|jaas\.config|oauthbearer\.config|basic\.auth\.user\.info"
-    r"|keystore\.key|key\.pem|ssl_key|[._]token)$",
+    r"|keystore\.key|key\.pem|ssl_key|[._]token"
+    r"|keystore\.certificate\.chain|truststore\.certificates)$",
     re.IGNORECASE,
 )
 # A setting on a command line, by itself or after "--option="; a colon or a space is a slip for "=".

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
 
+from pegel.runtime.secret_settings import holds_secret
 from pegel_controller.config.broker_keys import BROKER_CONFIGS
 from pegel_controller.config.group_keys import GROUP_CONFIGS, limits
 from pegel_controller.config.keys import ConfigKey, Effect, default_value, recover
@@ -250,7 +251,7 @@ def _unknown(name: str) -> ConfigKey:
 
 
 def _secret(key: ConfigKey) -> bool:
-    return key.type in (ConfigType.UNKNOWN, ConfigType.PASSWORD)
+    return key.type is ConfigType.UNKNOWN or holds_secret(key.name)
 
 
 def is_secret(name: str) -> bool:

@@ -4,6 +4,7 @@ import pytest
 
 from pegel.runtime.secret_settings import HIDDEN, holds_secret, without_secrets
 from pegel_controller.config import BROKER_CONFIGS, ConfigType
+from pegel_controller.config.foreign_keys import FOREIGN_BROKER_CONFIGS
 
 SECRETS = [
     "sasl.password",
@@ -30,9 +31,9 @@ def test_other_settings_stay():
     assert without_secrets(setup) == setup
 
 
-def test_the_passwords_of_brokers_are_secrets():
-    names = {name for name, key in BROKER_CONFIGS.items() if key.type is ConfigType.PASSWORD}
-    assert {name for name in names if not holds_secret(name) and "certificate" not in name} == set()
+def test_of_a_brokers_settings_exactly_the_passwords_are_secrets():
+    for key in *BROKER_CONFIGS.values(), *FOREIGN_BROKER_CONFIGS:
+        assert holds_secret(key.name) == (key.type is ConfigType.PASSWORD), key.name
 
 
 @pytest.mark.parametrize(
