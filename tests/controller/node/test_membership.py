@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
@@ -275,16 +276,19 @@ async def test_another_cluster_at_an_outdated_address_does_not_reject_a_broker(
 
 
 @pytest.mark.ci
-async def test_a_running_controller_is_added_only_with_its_own_address(tmp_path: Path) -> None:
-    async with running_cluster(tmp_path) as cluster:
-        await cluster.active()
-        channel = (await cluster.broker(10)).channel
-        port = free_port()
-        await start_joining(cluster, 4, port)
-        for wrong in free_port(), cluster.voters[2][1]:
-            answer = await change(channel, AddVoterRequest(4, "127.0.0.1", wrong, timeout_ms=1000))
-            assert answer.error == ErrorCode.REQUEST_TIMED_OUT
-        assert not (await change(channel, AddVoterRequest(4, "127.0.0.1", port))).error
+async def test_a_running_controller_is_added_only_with_its_own_address() -> None:
+    with TemporaryDirectory() as folder:  # The table of safeguards calls this without fixtures.
+        async with running_cluster(Path(folder)) as cluster:
+            await cluster.active()
+            channel = (await cluster.broker(10)).channel
+            port = free_port()
+            await start_joining(cluster, 4, port)
+            for wrong in free_port(), cluster.voters[2][1]:
+                answer = await change(
+                    channel, AddVoterRequest(4, "127.0.0.1", wrong, timeout_ms=1000)
+                )
+                assert answer.error == ErrorCode.REQUEST_TIMED_OUT
+            assert not (await change(channel, AddVoterRequest(4, "127.0.0.1", port))).error
 
 
 @pytest.mark.ci

@@ -3,6 +3,7 @@
 The arguments are "overlayfs", "tmpfs" or "bindfs", and an empty folder.
 """
 
+import glob
 import subprocess
 import sys
 from pathlib import Path
@@ -65,7 +66,7 @@ def live(data):
         wait_until(lambda: read(client, "expiring")[0] > 15)
         wait_until(lambda: len(read(client, "table")) < 20)
         client.admin.alter_reassignments({pegel.TopicPartition("moved", 0): [2]})
-        wait_until(lambda: not list(logs.glob("moved-0/*.log")))
+        wait_until(lambda: not glob.glob("moved-0/*.log", root_dir=logs))
         client.delete_topic("recreated")
         client.admin.create_topic("recreated", assignment={0: [1]})
         write(client, "recreated", [100])
