@@ -83,6 +83,19 @@ class _Commands(OpenGroup):
             meant = " or ".join(map(repr, near))
             raise click.UsageError(f"{error.message} Did you mean {meant}?", ctx) from None
 
+    def invoke(self, ctx: click.Context) -> object:
+        try:
+            return super().invoke(ctx)
+        except click.ClickException as error:
+            if not sys.stderr.isatty():
+                raise
+            from pegel_tools.cli.output import echo
+
+            error.show(text := io.StringIO())
+            for line in text.getvalue().splitlines():  # Click would not wrap them.
+                echo(line, err=True)
+            ctx.exit(error.exit_code)
+
     def _within_groups(self, ctx: click.Context, name: str) -> list[str]:
         """The commands of this name in the groups that people use first."""
         groups = {word: self.get_command(ctx, word) for word in ("topics", "cluster")}

@@ -30,12 +30,27 @@ if TYPE_CHECKING:
 _COLOURS = {"red": "\ud801", "yellow": "\ud802", "green": "\ud803"}
 _PLAIN = "\ud800"
 _COLOURED = re.compile("([\ud801-\ud803])([^\ud800]*)\ud800")
+_WORD = re.compile(r"( *)((?:`[^`]*`|[^ ])+)")
 _closed_streams: set[TextIO] = set()
 
 
 def echo(text: str, *, err: bool = False) -> None:
-    """Print one line."""
-    _write(_shown(text, colours=sys.stdout.isatty() and not err), err=err)
+    """Print one line. On a terminal, a message on standard error is wrapped between words."""
+    line = _shown(text, colours=sys.stdout.isatty() and not err)
+    if err and sys.stderr.isatty():
+        line = "\n".join(wrap_message(line, shutil.get_terminal_size().columns))
+    _write(line, err=err)
+
+
+def wrap_message(text: str, width: int) -> list[str]:
+    """Break at spaces, but not within a command in backticks, which people copy."""
+    lines = [""]
+    for spaces, word in _WORD.findall(text):
+        if lines[-1] and len(lines[-1] + spaces + word) > width:
+            lines.append(f"  {word}")
+        else:
+            lines[-1] += spaces + word
+    return lines
 
 
 def _write(line: str, *, err: bool = False) -> None:
