@@ -186,8 +186,6 @@ def consume(
 
     async def work() -> None:
         async with connect(bootstrap, timeout, metadata_max_age=look_again) as client:
-            if group is not None and exit_at_end and not from_beginning:
-                await _warn_if_new(client, group, timeout)
             with arguments_checked():
                 consumer = client.consumer(
                     *(() if partition else topics),
@@ -202,6 +200,8 @@ def consume(
             async with consumer:
                 if exit_at_end or until is not None:
                     await expand_patterns(client, topics, timeout)
+                if group is not None and exit_at_end and not from_beginning:
+                    await _warn_if_new(client, group, timeout)
                 await _seek(consumer, offset, since)
                 output = PipedRecords()
                 printing = _print(
