@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import math
 import threading
+import time
 from contextlib import suppress
 
 import pytest
@@ -30,6 +32,8 @@ class Service(threading.Thread):
         self.obstacle = lambda: ""
         self._address = bootstrap
         self._ends = False
+        # Without a limit, a slow restart would let the service use up its input.
+        self.limit: float = 0
         self.start()
 
     def run(self) -> None:
@@ -48,6 +52,9 @@ class Service(threading.Thread):
             ):
                 self.obstacle = producer.obstacle
                 while not self._ends:
+                    if self.done >= self.limit:
+                        time.sleep(0.01)
+                        continue
                     self.doing = "reads"
                     batch = consumer.next_batch(timeout=0.1)
                     if batch is not None:
@@ -73,6 +80,7 @@ class Service(threading.Thread):
     def more(self, batches: int) -> None:
         """Waits until so many more are committed."""
         wanted = self.done + batches
+        self.limit = wanted + 6
         try:
             wait_until(lambda: self.done >= wanted or self.error is not None, f"{batches} more")
         except AssertionError as late:
@@ -112,9 +120,11 @@ def test_exactly_once_while_leaders_coordinators_and_the_application_are_replace
         replace(known.coordinator)
         service.more(5)
         before, service = service, Service(cluster.bootstrap)
+        before.limit = math.inf
         service.more(5)
         wait_until(lambda: not before.is_alive(), "the one before is fenced")
         assert isinstance(before.error, pegel.ProducerFencedError)
+        service.limit = math.inf
 
         found: list[bytes | None] = []
         with client.consumer(
