@@ -9,7 +9,7 @@ A test file is selected if
 3. the helpers in ``tests`` and ``dev`` that it imports, directly or not, import nothing from the
    servers or from ``grafana`` (they may use the library's internals, to speak the wire protocol,
    and one of them starts whole nodes);
-4. it is not in ``tests/repository``, whose tests are about the release's source tree.
+4. it is not in ``tests/repository`` or ``tests/dev``, which test the release's own source tree.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ def select(checkout: Path, public: Collection[str]) -> list[Path]:
             any(name.startswith(_OURS) and name not in public for name in imported)
             or uses_private
             or any(name.startswith(_NOT_FOR_HELPERS) for name in _all_imports(checkout, path))
-            or path.is_relative_to(checkout / "tests" / "repository")
+            or path.relative_to(checkout).parts[1] in {"repository", "dev"}
         ):
             selected.append(path.relative_to(checkout))
     return selected
