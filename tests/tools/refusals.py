@@ -13,7 +13,9 @@ _CODES_INSIDE = {
 
 def refuse(part, code):
     """Set the outermost error codes, and remove the data beside them, as brokers do."""
-    lists = [name for name in dir(part) if isinstance(getattr(part, name), list)]
+    # Copying a message leaves the list ``__slotnames__`` in its class.
+    fields = [name for name in dir(part) if not name.startswith("_")]
+    lists = [name for name in fields if isinstance(getattr(part, name), list)]
     if hasattr(part, "error_code") and type(part).__name__ not in _CODES_INSIDE:
         part.error_code = code
         for name in lists:
