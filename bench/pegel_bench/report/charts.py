@@ -209,16 +209,10 @@ def _over_time(report: Report, rows: Sequence[Row]) -> Iterator[str]:
     """Throughput and latency in the course of each round, so that a stall can be seen."""
     for about, alike in _split(rows, lambda row: case_words(row.case, "acks")).items():
         for figure, title in _OVER_TIME.items():
-            points = {
-                id(row): [
-                    (one["start_s"] + one["seconds"], one[figure.name])
-                    for one in row.intervals
-                    if figure.name in one
-                ]
-                for row in alike
-            }
-            drawn = [row for row in alike if len(points[id(row)]) > 1]
-            lines = [svg.Curve(points[id(row)], *_style(report, row), []) for row in drawn]
+            drawn = [row for row in alike if len(_interval_points(row, figure)) > 1]
+            lines = [
+                svg.Curve(_interval_points(row, figure), *_style(report, row), []) for row in drawn
+            ]
             if values := [value for line in lines for _, value in line.points if value]:
                 x = svg.linear_axis("seconds", [line.points[-1][0] for line in lines])
                 axis = svg.logarithmic_axis if figure.less_is_better else svg.linear_axis
@@ -226,6 +220,12 @@ def _over_time(report: Report, rows: Sequence[Row]) -> Iterator[str]:
                 drawing = legend + svg.curves(lines, x, axis(figure.unit, values))
                 over_time = figure._replace(name=f"{figure.name}_over_time")
                 yield _chart(over_time, title, about, drawing)
+
+
+def _interval_points(row: Row, figure: Figure) -> list[tuple[float, float]]:
+    """Return the figure's value at the end of each interval that has one."""
+    having = [one for one in row.intervals if figure.name in one]
+    return [(one["start_s"] + one["seconds"], one[figure.name]) for one in having]
 
 
 def _sweep(report: Report, rows: Sequence[Row]) -> Iterator[str]:

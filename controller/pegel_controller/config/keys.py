@@ -9,7 +9,7 @@ from enum import Enum
 from functools import lru_cache
 from typing import Literal
 
-from pegel.runtime.secret_settings import holds_secret
+from pegel.runtime.secret_settings import HIDDEN, holds_secret
 from pegel_controller.config.kinds import ConfigType, Value, read, write
 
 
@@ -66,7 +66,7 @@ def table(keys: Iterable[ConfigKey]) -> dict[str, ConfigKey]:
 
 def _invalid(key: ConfigKey, text: str, why: str) -> InvalidConfigError:
     if holds_secret(key.name):
-        text = "[hidden]"
+        text = HIDDEN
     return InvalidConfigError(f"{key.name} cannot be {text}: {why}")
 
 

@@ -14,6 +14,7 @@ from uuid import UUID
 from pegel.monitoring.reasons import Election, Reason
 from pegel.protocol.immutable import immutable
 from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.secret_settings import HIDDEN
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.answers import (
     EXTENSION_ANSWER_BYTES_MAX,
@@ -252,7 +253,7 @@ class History:
             return  # not a setting
         value = "unset" if record.value is None else record.value
         if record.value is not None and record.resource_type == RESOURCE_BROKER:
-            value = "[hidden]" if is_secret(record.key) else value
+            value = HIDDEN if is_secret(record.key) else value
         if len(value) > VALUE_LENGTH_MAX:
             value = f"{value[:VALUE_LENGTH_MAX]}..."
         detail = f"{record.key}={value}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pegel.protocol.messages.describe_events import DescribedEvent, DescribeEventsResponse
+from pegel.runtime.secret_settings import HIDDEN
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource
 from pegel_broker.handlers.authorization.authorized_request import AuthorizedRequest, after
 from pegel_broker.handlers.request import Answer
@@ -23,7 +24,7 @@ def describe_events(asking: AuthorizedRequest) -> Answer:
             if event.kind == CONFIG_CHANGED and not event.detail.startswith(_OF_ACLS):
                 key, resource, name = _setting_of(event)
                 if not asking.may(Operation.DESCRIBE_CONFIGS, resource, name, quietly=True):
-                    event.detail = f"{key}=[hidden]"
+                    event.detail = f"{key}={HIDDEN}"
         return response
 
     return after(asking.go_on(), hide_values)

@@ -41,7 +41,7 @@ from pegel_broker.monitoring.metrics.group_positions import (
     Key,
     Ranking,
 )
-from pegel_broker.monitoring.metrics.group_retention import retention_of
+from pegel_broker.monitoring.metrics.group_retention import Retention, retention_of
 from pegel_broker.quota.exempt import watcher_id
 from pegel_broker.replication.manager import ReplicaManager
 from pegel_broker.replication.partition.partition import Follower
@@ -214,8 +214,9 @@ class GroupLag:
             if not len(group.offsets) and len(uncommitted) < MAX_SERIES:
                 uncommitted[group.group_id] = group
         self.dropped = ranking.dropped
-        self.shown = uncommitted | {one.group.group_id: one.group for one in ranking.first()}
-        return {one.key: one for one in ranking.first()}
+        chosen = ranking.first()
+        self.shown = uncommitted | {one.group.group_id: one.group for one in chosen}
+        return {one.key: one for one in chosen}
 
     async def _look_at(
         self, lane: _Lane, topics: Sequence[GroupTopic], others: Sequence[GroupTopic]
@@ -288,11 +289,14 @@ class GroupLag:
         for key, partitions in committed.items():
             found = unread(key, partitions)
             complete = len(found) == len(partitions)
-            certain = self._note_losses(clock, topics[key], partitions, watermarks, found)
+            retention = retention_of(self._replicas.image, key[1], self._static)
+            certain = self._note_losses(
+                clock, topics[key], partitions, watermarks, found, retention=retention
+            )
             if records := sum(one.records for one in self._losses.of(key).values()):
                 lost[key] = records
             behind = {n: one for n, one in found.items() if one.records and n in certain}
-            if behind and (used := self._retention_used(key[1], behind, watermarks)):
+            if used := self._retention_used(key[1], retention, behind, watermarks):
                 retention_used[key] = used
             if lag := _sum_up(found.values(), complete=complete):
                 if complete:  # otherwise, missing partitions would look like progress
@@ -317,13 +321,14 @@ class GroupLag:
         committed: Mapping[int, int],
         watermarks: Mapping[TopicPartition, Watermarks],
         found: Mapping[int, Unread],
+        *,
+        retention: Retention,
     ) -> dict[int, Unread]:
         """Return what is unread after each commit, with the time since which it has waited."""
         key, in_order = one.key, one.source is None
         topic = self._replicas.image.topics_by_name.get(key[1])
         with_commit = {number for number, offset in committed.items() if offset != NO_COMMIT}
         self._losses.keep_partitions(key, topic.topic_id if topic else None, with_commit)
-        retention = retention_of(self._replicas.image, key[1], self._static)
         now, waiting = self._now(), {}
         for number, unread in found.items():
             tp = TopicPartition(key[1], number)
@@ -339,10 +344,14 @@ class GroupLag:
         return waiting
 
     def _retention_used(
-        self, topic: str, unread: Mapping[int, Unread], logs: Mapping[TopicPartition, Watermarks]
+        self,
+        topic: str,
+        retention: Retention,
+        unread: Mapping[int, Unread],
+        logs: Mapping[TopicPartition, Watermarks],
     ) -> float:
         """Return the highest ``Retention.used``. Only a local replica tells a log's size."""
-        retention, most = retention_of(self._replicas.image, topic, self._static), 0.0
+        most = 0.0
         for number, records in unread.items():
             replica = self._replicas.replica(topic, number)
             size = replica.log.size_bytes if replica is not None and replica.in_sync else 0
