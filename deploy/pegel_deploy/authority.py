@@ -20,7 +20,7 @@ TRUST_NEW, USE_NEW, DROP_OLD = "trust-new", "use-new", "drop-old"
 
 
 def names_in(certificate: str) -> list[str]:
-    """The names and addresses of the first certificate in this PEM text."""
+    """Return the host names and IP addresses for which the first certificate is valid."""
     return list(read_certificate(certificates_in(certificate)[0]).names)
 
 

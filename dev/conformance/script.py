@@ -90,7 +90,7 @@ class Conversation:
 
     @property
     def is_old(self) -> bool:
-        """Whether Pegel is compared with the release ``OLD_KAFKA``."""
+        """Whether the expected answers come from the older Kafka release, ``OLD_KAFKA``."""
         return self.area.startswith(_OLD)
 
     @property

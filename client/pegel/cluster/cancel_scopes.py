@@ -1,4 +1,4 @@
-"""Lets a task clean up although anyio, which FastAPI uses, has cancelled it.
+"""Shields a cancelled task's clean-up from further cancellations by anyio, as under FastAPI.
 
 asyncio cancels a task once. anyio cancels it again at every ``await``, until the task has left the
 cancelled scope. The client never imports anyio: a program that has scopes has imported it.

@@ -14,7 +14,7 @@ from math import inf
 
 # Seconds without progress after which closing gives up work that the program does not count on.
 SHORT_WAIT = 5.0
-# Seconds that closing may take beyond the work's own timeout, as for leaving a group.
+# Extra seconds for the last steps of closing, such as leaving a group.
 LAST_STEPS = 2 * SHORT_WAIT
 
 

@@ -1,4 +1,4 @@
-"""Runs the caller's iterables in the caller's thread, before a call goes to the client's thread.
+"""Turns generators and other iterables into lists before they go to the client's thread.
 
 A generator is the program's own code: it may block, call the client, or use a database connection
 that belongs to its thread.

@@ -240,9 +240,8 @@ class Portal(Caller):
         try:
             return self.call(work())
         except BaseException:
-            if not (
-                self.foreign or self._runner.is_closed
-            ):  # after ``work`` has ended or was cancelled
+            # ``undo`` runs after ``work`` has ended or was cancelled.
+            if not (self.foreign or self._runner.is_closed):
                 asyncio.run_coroutine_threadsafe(undo(), self._loop)
             raise
 

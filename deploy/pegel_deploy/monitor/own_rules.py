@@ -36,7 +36,7 @@ def _text_of(path: Path) -> str:
 
 
 def described(rules: Mapping[str, str]) -> str:
-    """Return a line that says which files are used, or where to put them."""
+    """Name the user's rule files; if there are none, say where they belong."""
     if not rules:
         return f"none; put yours into {FOLDER}/*.yml, and start again"
     return ", ".join(f"{FOLDER}/{name}" for name in rules)

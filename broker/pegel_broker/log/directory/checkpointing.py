@@ -243,7 +243,7 @@ class DirectoryCheckpoints:
             self._schedule_files()
 
     def hurry_id(self, log: LogState, writer: WritableLog) -> None:
-        """Sync the log's ``partition.metadata`` now, and then let ``writer`` write its batches."""
+        """Sync the file with the topic's id without delay, because ``writer`` is waiting for it."""
         if log not in self._syncing_ids:
             self._dirty_ids.pop(log, None)
             self._queue_id(log, None)

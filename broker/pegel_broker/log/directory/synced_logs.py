@@ -1,4 +1,4 @@
-"""The list of logs that provably lose nothing in a power cut, so that they stay eligible to lead.
+"""Keeps a list of the logs that sync every write. Their replicas may lead after a power cut.
 
 A log is on the list if it has synced all that it has confirmed since some moment in the ISR.
 docs/contributing/correctness.md has the rules and their argument.
@@ -35,13 +35,13 @@ WRITE_DELAY = 0.05
 _WRITER_ENTRY = "#incarnation", 0
 
 _Key = tuple[str, int]
-# Runs a call in the background queue, and then a callback on the event loop.
+# Takes a blocking call for the background disk queue, and a callback for when that call is done.
 _Run = Callable[[Callable[[], None], Callable[[None], None]], None]
 
 
 @dataclass(frozen=True, slots=True)
 class SyncedList:
-    """What a start has found: the file's entries, and whether syncs can be trusted at all."""
+    """The list as the broker read it at startup, and whether a sync has failed since the boot."""
 
     entries: Mapping[_Key, int] = field(default_factory=dict)
     has_failed_sync: bool = False
@@ -80,7 +80,7 @@ class SyncedLogs:
         self.write()
 
     def consider(self, log: LogState) -> None:
-        """Add or remove ``log``, after a change of its settings, its role or its files."""
+        """Put ``log`` on the list if it qualifies now, or take it off if it no longer does."""
         is_syncing = log.config.flush_messages == 1 and _is_intact(log)
         if log in self._logs and not is_syncing:
             del self._logs[log]
