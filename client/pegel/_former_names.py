@@ -9,7 +9,7 @@ MOVED = {
     "pegel.balance.placing": "pegel_tools.balance.placement",
     "pegel.cli": "pegel_tools.cli",
     "pegel.cli.backup": "pegel_tools.addons.backups.command",
-    "pegel.cli.carrying": "pegel_tools.cli.move_progress",
+    "pegel.cli.carrying": "pegel_tools.cli.cluster.move_progress",
     "pegel.cli.lines": "pegel.producer.lines",
     "pegel.cli.locked_command": "pegel_tools.addons.locks.locked_command",
     "pegel.cli.locks": "pegel_tools.addons.locks.locks_command",

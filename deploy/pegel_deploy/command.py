@@ -22,8 +22,8 @@ from pegel_deploy.files import read
 from pegel_deploy.hosts_folder import write_plan
 from pegel_deploy.image.conventions import MOUNTED_FILE, ContainerError
 from pegel_deploy.kubernetes_folder import write_manifests
-from pegel_tools.cli.group import Group
-from pegel_tools.cli.value_types import Directory
+from pegel_tools.cli.shared.group import Group
+from pegel_tools.cli.shared.value_types import Directory
 
 _sync_option = click.option(
     "--sync/--no-sync",

@@ -23,8 +23,8 @@ from dev.support.command import Interruptible
 from pegel.runtime.plurals import counted
 from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError, LocalCluster
-from pegel_bench import waiting
-from pegel_bench.processes import signals_held
+from pegel_bench.shared.processes import signals_held
+from pegel_bench.systems import waiting
 
 V = TypeVar("V")
 

@@ -15,7 +15,7 @@ from pegel import Client, ClientOptions, PegelError
 from pegel.runtime.free_ports import Ports
 from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError
-from pegel_bench.kafka import VERSION, classpath
+from pegel_bench.systems.kafka import VERSION, classpath
 
 # Environment variables that give tests/client/suite a running cluster, and its listener with SASL.
 BOOTSTRAP_VARIABLE, LOGIN_VARIABLE = "PEGEL_TEST_BOOTSTRAP", "PEGEL_TEST_LOGIN"

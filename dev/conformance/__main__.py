@@ -28,8 +28,8 @@ from dev.conformance.sequences import command
 from dev.conformance.servers import RIGHTS, connected, kafka, pegel
 from dev.support.command import INTERRUPTED
 from pegel.testing import ClusterError
-from pegel_bench.fleet import Interrupt
-from pegel_bench.kafka import KafkaCluster
+from pegel_bench.run.fleet import Interrupt
+from pegel_bench.systems.kafka import KafkaCluster
 
 
 class Progress:

@@ -37,7 +37,7 @@ from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsRes
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.protocol.schema import Message
 from pegel.testing import ClusterError, LocalCluster
-from pegel_bench.kafka import KafkaCluster
+from pegel_bench.systems.kafka import KafkaCluster
 from pegel_broker.membership import removed_brokers_file
 
 _TOPIC, _BROKER = 2, 4

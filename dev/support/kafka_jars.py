@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 
-from pegel_bench import kafka
+from pegel_bench.systems import kafka
 
 _named = os.environ.get("PEGEL_KAFKA_CLASSPATH", "").removeprefix("maven")
 CLASSPATH = _named or f"{kafka.jar_folder()}/*"

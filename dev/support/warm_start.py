@@ -173,7 +173,7 @@ def _preload() -> None:
     from pegel.protocol.api_keys import APIS, ApiKey
     from pegel.protocol.compiler import struct_codec
     from pegel.protocol.messages import REQUESTS, RESPONSES
-    from pegel_tools.cli import group
+    from pegel_tools.cli.shared import group
 
     group.entry_points = find = cache(entry_points)  # type: ignore[attr-defined]
     for module in (*(point.module for point in find(group="pegel.commands")), *_LATE):

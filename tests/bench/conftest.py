@@ -2,7 +2,7 @@
 
 import pytest
 
-from pegel_bench import environment
+from pegel_bench.probes import environment
 
 
 @pytest.fixture(autouse=True)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel_bench.result import Report, Row
+from pegel_bench.results.result import Report, Row
 
 
 def report(*rows: Row) -> Report:

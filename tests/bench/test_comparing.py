@@ -9,14 +9,14 @@ from click.testing import CliRunner
 
 from dev.support.fake_broker import FakeCluster
 from pegel_bench.cli import bench as command
-from pegel_bench.limits import Limits
 from pegel_bench.load import budget
 from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.load.values import Values
-from pegel_bench.notes import merged
 from pegel_bench.report.goals import misses
-from pegel_bench.result import Row
-from pegel_bench.verdict import judge
+from pegel_bench.results.limits import Limits
+from pegel_bench.results.notes import merged
+from pegel_bench.results.result import Row
+from pegel_bench.results.verdict import judge
 from pegel_bench.workloads.latency import latency
 from tests.bench.reports import report
 from tests.bench.running import bench, finished, rows_of

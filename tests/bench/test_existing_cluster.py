@@ -16,11 +16,11 @@ from dev.support.certificates import ALICE, AUTHORITY, NODE
 from dev.support.tiers import marked
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
-from pegel_bench.disk_space import free_bytes
 from pegel_bench.load import budget
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.ledger import Ledger, LedgerVerdict, verify
-from pegel_bench.targets import Target
+from pegel_bench.run.disk_space import free_bytes
+from pegel_bench.systems.targets import Target
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 BENCH = [sys.executable, "-m", "pegel", "bench"]

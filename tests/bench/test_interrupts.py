@@ -14,11 +14,11 @@ import psutil
 import pytest
 
 from dev.support.fake_broker import FakeCluster
-from pegel_bench.bench import Bench, Watcher
-from pegel_bench.fleet import Interrupt
-from pegel_bench.kafka import VERSION
-from pegel_bench.processes import run_to_end, signals_held
-from pegel_bench.targets import Target
+from pegel_bench.run.bench import Bench, Watcher
+from pegel_bench.run.fleet import Interrupt
+from pegel_bench.shared.processes import run_to_end, signals_held
+from pegel_bench.systems.kafka import VERSION
+from pegel_bench.systems.targets import Target
 from pegel_bench.workloads.footprint import _ready_seconds
 from tests.bench.running import finished
 

@@ -15,11 +15,11 @@ from pegel.protocol.messages.delete_groups import DeleteGroupsRequest
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.compression import Codec
-from pegel_bench.fleet import Interrupt, run_workers
 from pegel_bench.load import budget
 from pegel_bench.load.spec import EndToEndLoad, LoadResult, ProduceLoad, TransactionLoad
-from pegel_bench.rows import to_row
-from pegel_bench.targets import Target
+from pegel_bench.results.rows import to_row
+from pegel_bench.run.fleet import Interrupt, run_workers
+from pegel_bench.systems.targets import Target
 from tests.bench.reports import report
 from tests.bench.running import bench, finished, honest, row_of
 

@@ -14,11 +14,12 @@ from dev.support.fake_broker import FakeCluster
 from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
-from pegel_bench import cli, targets
+from pegel_bench import cli
 from pegel_bench.cli import load_runs, running
-from pegel_bench.limits import Limits
 from pegel_bench.load.spec import ProduceLoad
-from pegel_bench.result import Row
+from pegel_bench.results.limits import Limits
+from pegel_bench.results.result import Row
+from pegel_bench.systems import targets
 from tests.bench.reports import report
 from tests.bench.running import bench, finished, row_of
 

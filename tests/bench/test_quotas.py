@@ -6,7 +6,7 @@ import pytest
 
 from dev.support.fake_broker import FakeCluster
 from pegel.protocol.api_keys import ApiKey
-from pegel_bench.bench import QUOTA_NOTE
+from pegel_bench.run.bench import QUOTA_NOTE
 from tests.bench.running import bench, finished
 
 pytestmark = [pytest.mark.ci, pytest.mark.process]

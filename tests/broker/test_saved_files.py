@@ -21,8 +21,8 @@ from pegel.runtime.parsing import properties_file
 from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.network.authentication import read_users
-from pegel_tools.cli.input_lines import InputLines
-from pegel_tools.cli.login import read_password
+from pegel_tools.cli.records.input_lines import InputLines
+from pegel_tools.cli.shared.login import read_password
 
 CONFIG = """# A node
 process.roles=broker,controller

@@ -49,7 +49,7 @@ def test_a_registry_obeys_a_signal_as_either_of_its_programs_starts(
 
 
 def _exit_code(program: str) -> int:
-    start = "from pegel_tools.cli.early_sigterm import exit_on_sigterm\nexit_on_sigterm(7)\n"
+    start = "from pegel_tools.cli.shared.early_sigterm import exit_on_sigterm\nexit_on_sigterm(7)\n"
     command = [sys.executable, "-c", _SIGNAL + start + program]
     return subprocess.run(command, timeout=60, check=False).returncode
 

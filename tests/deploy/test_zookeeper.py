@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from dev.support.waiting import wait_until
-from pegel_bench import kafka
 from pegel_bench.chaos.lan import Lan, why_not
+from pegel_bench.systems import kafka
 from pegel_deploy.image.zookeeper import accepts_connections
 from tests.deploy.compose_up import up
 

@@ -20,11 +20,11 @@ from dev.measure.figures.machine import OtherLoad
 from dev.measure.figures.measuring import PARTS, SteadyBench
 from dev.measure.figures.result import IncompleteError, Result, Run, improves, values_of
 from pegel.errors import PegelError
-from pegel_bench.bench import Watcher
-from pegel_bench.fleet import Interrupt
 from pegel_bench.load.values import json_values
-from pegel_bench.result import Row
-from pegel_bench.targets import Target
+from pegel_bench.results.result import Row
+from pegel_bench.run.bench import Watcher
+from pegel_bench.run.fleet import Interrupt
+from pegel_bench.systems.targets import Target
 
 BY_KEY = {figure.key: figure for figure in FIGURES}
 
@@ -245,7 +245,7 @@ def test_our_client_is_compared_with_the_better_of_the_others():
 
 def published_reads(kafka_rates, **fields):
     targets = [Target(name, "", "") for name in ("pegel", "kafka")]
-    with patch("pegel_bench.bench.free_bytes", return_value=None):
+    with patch("pegel_bench.run.bench.free_bytes", return_value=None):
         bench = SteadyBench(targets, Watcher(print, print), Interrupt(), {}, rounds=5)
     for number, target, _ in bench.turns(["read"]):
         figures = {"mb_per_s": kafka_rates[number - 1] if target.name == "kafka" else 100 + number}

@@ -35,9 +35,9 @@ with LocalCluster(brokers=1, sasl=True) as cluster:
         )
         with urllib.request.urlopen(request, timeout=30) as page:
             assert b"pegel_" in page.read()
-from pegel_tools.cli.output import _print_rich
+from pegel_tools.cli.shared.output import _print_rich
 _print_rich(["a"], [["b"]], "", set(), 1)
-import pegel_bench.bench
+import pegel_bench.run.bench
 """
 
 

@@ -11,8 +11,8 @@ from types import SimpleNamespace
 import click
 import pytest
 
-from pegel_tools.cli import value_types
 from pegel_tools.cli.main import pegel
+from pegel_tools.cli.shared import value_types
 
 pytestmark = pytest.mark.ci
 

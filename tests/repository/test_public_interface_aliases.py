@@ -52,6 +52,7 @@ NAMES = {
     "pegel.seams": "pegel.runtime",
     "pegel.tls": "pegel.security.tls",
     "pegel.cli.topics": "pegel_tools.cli.topics",
+    "pegel.cli.options": "pegel_tools.cli.shared.options",  # moved twice
     "pegel_broker.group.records": "pegel_broker.coordinator.group.records",
 }
 

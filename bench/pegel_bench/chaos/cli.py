@@ -11,9 +11,9 @@ from pathlib import Path
 import click
 
 from pegel.runtime.secret_settings import without_secrets
-from pegel_bench.lines import Lines
-from pegel_bench.options import INTERRUPTED, OutputFile, write_results
-from pegel_tools.cli.value_types import Directory
+from pegel_bench.shared.lines import Lines
+from pegel_bench.shared.options import INTERRUPTED, OutputFile, write_results
+from pegel_tools.cli.shared.value_types import Directory
 
 
 def _pairs(

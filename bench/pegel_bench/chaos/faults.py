@@ -11,7 +11,7 @@ import time
 from pegel.testing.network import OUTSIDE, Kind
 from pegel_bench.chaos import disks
 from pegel_bench.chaos.scene import FAULTS, InjectedFault, Scene, fault
-from pegel_bench.stutter import stuttering
+from pegel_bench.systems.stutter import stuttering
 
 __all__ = ["FAULTS", "InjectedFault", "Scene", "disks"]
 

@@ -8,7 +8,7 @@ from itertools import pairwise
 import click
 
 from pegel_bench.cli import faults, features, records, scale, tuning
-from pegel_tools.cli.group import Group
+from pegel_tools.cli.shared.group import Group
 
 _COMMANDS = [
     records.ack_modes,

@@ -10,7 +10,7 @@ from typing import Any, ClassVar, TypeVar, dataclass_transform
 import click
 
 from pegel_bench.cli.kafka_options import advice_for
-from pegel_tools.cli.group import ConnectionOption
+from pegel_tools.cli.shared.group import ConnectionOption
 
 
 def option(*flags: str, **attributes: Any) -> Any:

@@ -10,7 +10,7 @@ from pegel_bench.cli.arguments import command, option
 from pegel_bench.cli.running import run
 from pegel_bench.cli.shared import Delayed, OneSize
 from pegel_bench.cli.units import Seconds
-from pegel_bench.options import (
+from pegel_bench.shared.options import (
     ACKS,
     DRIVERS,
     OutputFile,
@@ -19,7 +19,7 @@ from pegel_bench.options import (
     choices,
     numbers,
 )
-from pegel_tools.cli.value_types import Number, WholeNumber
+from pegel_tools.cli.shared.value_types import Number, WholeNumber
 
 
 class _Failover(Delayed):

@@ -11,16 +11,16 @@ from pegel_bench.cli.arguments import command, option
 from pegel_bench.cli.running import run
 from pegel_bench.cli.shared import OneSize, Shared
 from pegel_bench.cli.units import Seconds
-from pegel_bench.options import (
+from pegel_bench.shared.options import (
     check_drivers,
     choices,
     given,
     numbers,
 )
-from pegel_tools.cli.value_types import Number, WholeNumber
+from pegel_tools.cli.shared.value_types import Number, WholeNumber
 
 if TYPE_CHECKING:
-    from pegel_bench.bench import Bench
+    from pegel_bench.run.bench import Bench
 
 
 class _Transactions(OneSize):

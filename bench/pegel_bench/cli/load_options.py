@@ -11,9 +11,9 @@ from pegel_bench.cli.arguments import option
 from pegel_bench.cli.kafka_options import PRODUCER_SETTINGS
 from pegel_bench.cli.shared import CODECS, RECORD_BYTES, ClientChoice, Delayed, Generated, Shared
 from pegel_bench.cli.units import Bytes
-from pegel_bench.options import Amount, ListOf, numbers
-from pegel_tools.cli.command_config import ProducerConfig
-from pegel_tools.cli.value_types import Number, WholeNumber
+from pegel_bench.shared.options import Amount, ListOf, numbers
+from pegel_tools.cli.shared.command_config import ProducerConfig
+from pegel_tools.cli.shared.value_types import Number, WholeNumber
 
 # A search takes about ten steps for each mode, so they are shorter than other measurements.
 STEP_SECONDS, STEP_WARM_UP = 2.0, 0.5

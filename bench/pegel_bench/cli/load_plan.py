@@ -15,8 +15,8 @@ from pegel_bench.cli.load_options import STEP_SECONDS, STEP_WARM_UP, UNLIMITED, 
 from pegel_bench.load.payloads import payloads_in
 from pegel_bench.load.spec import records_in
 from pegel_bench.load.values import JSON_BYTES_MIN
-from pegel_bench.options import ACKS, check_drivers, check_processes, choices, given
-from pegel_tools.cli.command_config import chosen_properties
+from pegel_bench.shared.options import ACKS, check_drivers, check_processes, choices, given
+from pegel_tools.cli.shared.command_config import chosen_properties
 
 Preset = Literal["acks", "throughput", "latency", "end-to-end"]
 

@@ -7,11 +7,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import product
 
-from pegel_bench.bench import Bench
 from pegel_bench.cli.load_options import UNLIMITED
 from pegel_bench.cli.load_plan import LoadPlan
 from pegel_bench.load.spec import EndToEndLoad, ProduceLoad, records_in
-from pegel_bench.options import given
+from pegel_bench.run.bench import Bench
+from pegel_bench.shared.options import given
 from pegel_bench.workloads.end_to_end import end_to_end
 from pegel_bench.workloads.highest_rate import highest_rate
 from pegel_bench.workloads.latency import latency, paced

@@ -10,16 +10,16 @@ from pegel_bench.cli.load_options import LoadOptions
 from pegel_bench.cli.running import run
 from pegel_bench.cli.shared import ClientChoice, OneSize
 from pegel_bench.cli.units import Bytes
-from pegel_bench.options import (
+from pegel_bench.shared.options import (
     check_drivers,
     check_processes,
     given,
 )
-from pegel_tools.cli.value_types import Number, WholeNumber
+from pegel_tools.cli.shared.value_types import Number, WholeNumber
 
 if TYPE_CHECKING:
-    from pegel_bench.bench import Bench
     from pegel_bench.cli.load_plan import Preset
+    from pegel_bench.run.bench import Bench
 
 
 def _measure(preset: Preset, options: LoadOptions) -> None:

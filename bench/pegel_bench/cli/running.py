@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from pegel_bench.cli.shared import Shared, check_delay, check_shared
-from pegel_bench.options import (
+from pegel_bench.shared.options import (
     INTERRUPTED,
     LIMIT_MISSED,
     METRICS_PORT,
@@ -21,15 +21,15 @@ from pegel_bench.options import (
     typed,
     write_results,
 )
-from pegel_tools.cli.login import chosen_login
-from pegel_tools.cli.options import chosen_tls, fail, parse_settings
+from pegel_tools.cli.shared.login import chosen_login
+from pegel_tools.cli.shared.options import chosen_tls, fail, parse_settings
 
 if TYPE_CHECKING:
     from rich.console import Console
 
-    from pegel_bench.bench import Bench
-    from pegel_bench.result import Row
-    from pegel_bench.targets import Plan, Target
+    from pegel_bench.results.result import Row
+    from pegel_bench.run.bench import Bench
+    from pegel_bench.systems.targets import Plan, Target
 
 # For tables written to a file or a pipe.
 PLAIN_WIDTH = 160
@@ -53,14 +53,14 @@ def run(
 
     from pegel.errors import PegelError
     from pegel.testing import ClusterError
-    from pegel_bench import costs
-    from pegel_bench.bench import Bench, Watcher
-    from pegel_bench.fleet import Interrupt
-    from pegel_bench.flush_time import flush_ms
-    from pegel_bench.limits import Limits
+    from pegel_bench.probes import costs
+    from pegel_bench.probes.flush_time import flush_ms
     from pegel_bench.report.metrics import Metrics
     from pegel_bench.report.screen import Screen
-    from pegel_bench.targets import kill_own, targets
+    from pegel_bench.results.limits import Limits
+    from pegel_bench.run.bench import Bench, Watcher
+    from pegel_bench.run.fleet import Interrupt
+    from pegel_bench.systems.targets import kill_own, targets
 
     as_json, setup = options.as_json, setup or options.setup()
     check_shared(options)
@@ -158,7 +158,7 @@ def run(
 def _check_limits(bench: Bench) -> int:
     """Name each limit that was not shown to hold, and return the exit code."""
     from pegel_bench.report.goals import misses
-    from pegel_bench.verdict import judge
+    from pegel_bench.results.verdict import judge
 
     missed = misses(judge(bench.report))
     for text in missed:
@@ -201,7 +201,7 @@ def _plan(options: Shared) -> Plan:
     from pegel.config import parse_bootstrap
     from pegel_bench.load.access import log_in_all
     from pegel_bench.load.encryption import encrypt_all
-    from pegel_bench.targets import Plan
+    from pegel_bench.systems.targets import Plan
 
     if options.bootstrap is not None:
         if tls := chosen_tls():
@@ -238,7 +238,7 @@ def _plan(options: Shared) -> Plan:
 
 def _replication(options: Shared, found: list[Target]) -> tuple[int, int]:
     """As requested, or what every target supports. Raises PegelError: unreachable."""
-    from pegel_bench.targets import broker_count
+    from pegel_bench.systems.targets import broker_count
 
     running = [broker_count(target) for target in found]
     replication = options.replication or min(3, *running)
@@ -264,7 +264,7 @@ def _replication(options: Shared, found: list[Target]) -> tuple[int, int]:
 def _explain(error: Exception, *, has_begun: bool) -> str:
     """One line: what went wrong, and what to do next."""
     from pegel.errors import ConnectionFailedError, RequestTimeoutError, is_shut_out
-    from pegel_bench.advice import with_rights
+    from pegel_bench.results.advice import with_rights
 
     text = " ".join(str(error).split()) or type(error).__name__
     if isinstance(error, ConnectionFailedError | RequestTimeoutError) and not is_shut_out(error):
@@ -278,7 +278,7 @@ def _explain(error: Exception, *, has_begun: bool) -> str:
 def _report(options: Shared, console: Console, bench: Bench) -> bool:
     """Write all reports; returns False if a file could not be written."""
     from pegel_bench.report import costs, files, glance, goals, markdown, page, picture, table
-    from pegel_tools.cli.output import print_json
+    from pegel_tools.cli.shared.output import print_json
 
     report = bench.report
     # The files come first, because the terminal or the pipe may be closed by now.

@@ -10,7 +10,7 @@ import click
 
 from pegel_bench.cli.arguments import Options, option
 from pegel_bench.cli.units import Bytes, Seconds
-from pegel_bench.options import (
+from pegel_bench.shared.options import (
     DRIVERS,
     METRICS_PORT,
     Amount,
@@ -21,9 +21,9 @@ from pegel_bench.options import (
     how_to_start_own,
     typed,
 )
-from pegel_tools.cli.login import login_options
-from pegel_tools.cli.options import parse_settings, tls_options
-from pegel_tools.cli.value_types import SECONDS, Number, WholeNumber
+from pegel_tools.cli.shared.login import login_options
+from pegel_tools.cli.shared.options import parse_settings, tls_options
+from pegel_tools.cli.shared.value_types import SECONDS, Number, WholeNumber
 
 if TYPE_CHECKING:
     from pegel_bench.load.spec import ProduceLoad

@@ -10,14 +10,14 @@ from pegel_bench.cli.arguments import command, option
 from pegel_bench.cli.running import run
 from pegel_bench.cli.shared import Shared
 from pegel_bench.cli.units import Seconds
-from pegel_bench.options import (
+from pegel_bench.shared.options import (
     ACKS,
     OutputFile,
     check_drivers,
     choices,
     write_results,
 )
-from pegel_tools.cli.value_types import Number, WholeNumber
+from pegel_tools.cli.shared.value_types import Number, WholeNumber
 
 
 class _Baseline(Shared):
@@ -57,8 +57,8 @@ def baseline(options: _Baseline) -> None:
     checked. Deleted topics leave the disk after a second, so that it does not fill up. The command
     fails if a record is lost, but not if a goal is missed.
     """
-    from pegel_bench import baseline as all_rows
     from pegel_bench.report import goals as report_goals
+    from pegel_bench.workloads import baseline as all_rows
 
     names = tuple(section.name for section in all_rows.SECTIONS)
     wanted = choices(options.rows or ",".join(names), names, "--rows")

@@ -8,7 +8,7 @@ import click
 
 from pegel.runtime.parsing.sizes import parse_size
 from pegel.runtime.parsing.times import parse_duration
-from pegel_tools.cli.value_types import Number, Typed, WholeNumber
+from pegel_tools.cli.shared.value_types import Number, Typed, WholeNumber
 
 
 class Seconds(Number):

@@ -30,7 +30,7 @@ def demo(lines: int | None, data_dir: str | None) -> None:
     from pegel_bench.demo.corpus import standard_library
     from pegel_bench.demo.report import Screen, show
     from pegel_bench.demo.run import Demo
-    from pegel_tools.cli.signals import interrupted_by_sigterm
+    from pegel_tools.cli.shared.signals import interrupted_by_sigterm
 
     console = Console()
     signal.signal(signal.SIGTERM, signal.default_int_handler)

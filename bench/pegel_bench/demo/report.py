@@ -14,7 +14,7 @@ from rich.progress import (
 from rich.text import Text
 
 from pegel_bench.demo.run import DemoResult
-from pegel_tools.cli.tables import show_table
+from pegel_tools.cli.shared.tables import show_table
 
 _PHASES = {"write": "written and acknowledged", "read": "read back and compared"}
 

@@ -14,7 +14,7 @@ from pegel.testing import LocalCluster
 from pegel_bench.demo.corpus import SourceFile
 from pegel_bench.demo.timeline import Moment, failover
 from pegel_bench.demo.verdict import CorpusVerdict, compare
-from pegel_bench.processes import resident_mb
+from pegel_bench.shared.processes import resident_mb
 
 TOPIC = "stdlib"
 PARTITIONS = 6

@@ -20,7 +20,7 @@ from pegel.runtime.certificates import is_pem
 from pegel.security.credentials import Credentials, OAuthBearer, PasswordCredentials
 from pegel.security.tls import Tls
 from pegel_bench.load.encryption import encrypted, tls_settings
-from pegel_tools.cli.login import credentials_of
+from pegel_tools.cli.shared.login import credentials_of
 
 # The chosen options as JSON, inherited by the processes of a run.
 _VARIABLE = "PEGEL_BENCH_LOGIN"

@@ -32,7 +32,7 @@ from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.selector import exact_selector
 from pegel_bench.load.spec import SETTLED_WITHIN, EndToEndLoad, LoadResult, reason_of
 from pegel_bench.load.values import Values
-from pegel_bench.processes import total_cpu_seconds
+from pegel_bench.shared.processes import total_cpu_seconds
 
 # Its name tells this load's records from those of an earlier one: --costs uses a topic twice.
 _HEADER = str(os.getpid())

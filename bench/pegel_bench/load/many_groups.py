@@ -38,7 +38,7 @@ from pegel_bench.load.link import Link
 from pegel_bench.load.selector import exact_selector
 from pegel_bench.load.spec import GroupsLoad, LoadResult
 from pegel_bench.load.wire import CLIENT_ID, is_retriable
-from pegel_bench.processes import total_cpu_seconds
+from pegel_bench.shared.processes import total_cpu_seconds
 
 # Supported by Pegel, and by Apache Kafka since 3.0.
 _VERSIONS: dict[type[Message], int] = {

@@ -27,7 +27,7 @@ from pegel_bench.load.selector import exact_selector
 from pegel_bench.load.spec import LoadResult, ProduceLoad, reason_of, records_in
 from pegel_bench.load.values import Values
 from pegel_bench.load.verification import check
-from pegel_bench.processes import total_cpu_seconds
+from pegel_bench.shared.processes import total_cpu_seconds
 
 
 def run(spec: ProduceLoad, control: Control) -> LoadResult:

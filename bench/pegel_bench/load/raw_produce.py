@@ -41,7 +41,7 @@ from pegel_bench.load.wire import (
     prepare,
     read_answer,
 )
-from pegel_bench.processes import total_cpu_seconds
+from pegel_bench.shared.processes import total_cpu_seconds
 
 # select() only supports descriptors below this.
 _SELECT_LIMIT = 1000

@@ -22,7 +22,7 @@ from pegel_bench.load.access import access
 from pegel_bench.load.control import Control
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.spec import SETTLED_WITHIN, LoadResult, RebalanceLoad
-from pegel_bench.processes import total_cpu_seconds
+from pegel_bench.shared.processes import total_cpu_seconds
 
 # Seconds without any change, until a group with a fair assignment counts as stable.
 _CALM = 2.0

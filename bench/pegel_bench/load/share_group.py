@@ -26,7 +26,7 @@ from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.link import Link
 from pegel_bench.load.spec import LoadResult, QueueLoad
 from pegel_bench.load.wire import CLIENT_ID, is_retriable
-from pegel_bench.processes import total_cpu_seconds
+from pegel_bench.shared.processes import total_cpu_seconds
 
 _HEARTBEAT_VERSION = 1
 # The first one that can limit the records strictly.

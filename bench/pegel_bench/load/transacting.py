@@ -22,7 +22,7 @@ from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.spec import TOPIC_PREFIX, LoadResult, TransactionLoad, reason_of
 from pegel_bench.load.values import values_of
 from pegel_bench.load.verification import check
-from pegel_bench.processes import total_cpu_seconds
+from pegel_bench.shared.processes import total_cpu_seconds
 
 
 def run(spec: TransactionLoad, control: Control) -> LoadResult:

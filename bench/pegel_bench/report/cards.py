@@ -6,12 +6,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from html import escape
 
-from pegel_bench.cases import case_words
 from pegel_bench.report import figures as f
 from pegel_bench.report.charts import bar
 from pegel_bench.report.modes import RISKS
 from pegel_bench.report.table import checked
-from pegel_bench.result import HIGHEST_RATE, Report, Row, figure_summary
+from pegel_bench.results.cases import case_words
+from pegel_bench.results.result import HIGHEST_RATE, Report, Row, figure_summary
 
 _CHECKED = {
     "all there": ("good", "all records found"),

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from html import escape
 
-from pegel_bench.cases import case_words
 from pegel_bench.report import svg
 from pegel_bench.report.figures import (
     COLUMNS,
@@ -22,7 +21,8 @@ from pegel_bench.report.figures import (
     figure_of,
 )
 from pegel_bench.report.modes import RISKS
-from pegel_bench.result import RATE_STEPS, Report, Row, Summary, figure_summary, grouped
+from pegel_bench.results.cases import case_words
+from pegel_bench.results.result import RATE_STEPS, Report, Row, Summary, figure_summary, grouped
 
 _TARGET_COLOURS = 4
 _DASHES = 3

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from pegel_bench.result import Report, Row, figure_summary, grouped
+from pegel_bench.results.result import Report, Row, figure_summary, grouped
 
 
 def listed(values: Any) -> str:

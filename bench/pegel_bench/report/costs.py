@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from rich.console import Console
 
-from pegel_bench.costs import KINDS, Costs
-from pegel_bench.result import Report, Row
-from pegel_tools.cli.tables import show_table
+from pegel_bench.probes.costs import KINDS, Costs
+from pegel_bench.results.result import Report, Row
+from pegel_tools.cli.shared.tables import show_table
 
 # System calls listed in the table; all others are added up.
 _CALLS_SHOWN = 8

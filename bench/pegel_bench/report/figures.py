@@ -6,7 +6,7 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from pegel_bench.result import HIGHEST_RATE, RATE_STEPS, Row, figure_summary
+from pegel_bench.results.result import HIGHEST_RATE, RATE_STEPS, Row, figure_summary
 
 
 class Figure(NamedTuple):

@@ -9,8 +9,8 @@ from typing import TextIO
 
 from pegel_bench.report.figures import Figure, older_names
 from pegel_bench.report.table import ratio_rows
-from pegel_bench.result import Report
-from pegel_bench.verdict import judge
+from pegel_bench.results.result import Report
+from pegel_bench.results.verdict import judge
 
 # Scripts select ratios by these names, so they do not follow the headings of the tables.
 _RATIO_NAMES = {

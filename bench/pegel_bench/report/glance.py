@@ -9,12 +9,12 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from pegel_bench.cases import case_words
 from pegel_bench.report.conditions import conditions, listed
 from pegel_bench.report.figures import LIMITED_P99, MEGABYTES, OFFERED, P50, P99, RECORDS, Figure
 from pegel_bench.report.modes import RISKS, limited_latency
 from pegel_bench.report.table import show_findings
-from pegel_bench.result import (
+from pegel_bench.results.cases import case_words
+from pegel_bench.results.result import (
     HIGHEST_RATE,
     RATE_STEPS,
     Report,

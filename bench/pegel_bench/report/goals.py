@@ -7,12 +7,12 @@ from collections.abc import Sequence
 from rich.console import Console
 from rich.text import Text
 
-from pegel_bench.cases import case_words
-from pegel_bench.goals import Against, Goal
 from pegel_bench.report.figures import figure_of, number
-from pegel_bench.result import Report
-from pegel_bench.verdict import GoalVerdict, judge
-from pegel_tools.cli.tables import show_table
+from pegel_bench.results.cases import case_words
+from pegel_bench.results.goals import Against, Goal
+from pegel_bench.results.result import Report
+from pegel_bench.results.verdict import GoalVerdict, judge
+from pegel_tools.cli.shared.tables import show_table
 
 HEADINGS = ("row", "figure", "goal", "median", "range", "rounds", "")
 _CONTEXT = "row"

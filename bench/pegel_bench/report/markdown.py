@@ -8,8 +8,8 @@ from pathlib import Path
 from pegel_bench.report import costs, goals
 from pegel_bench.report.conditions import conditions
 from pegel_bench.report.table import ratio_rows, summary_rows
-from pegel_bench.result import Report
-from pegel_bench.verdict import judge
+from pegel_bench.results.result import Report
+from pegel_bench.results.verdict import judge
 
 _SETUP = {
     "rounds": "rounds",

@@ -19,7 +19,7 @@ from pegel_bench.load.latencies import BUCKETS
 from pegel_bench.load.spec import ConsumeLoad, Load, WriteLoad
 from pegel_bench.report import declared as d
 from pegel_bench.report.result_metrics import result_readings
-from pegel_bench.result import Row
+from pegel_bench.results.result import Row
 
 # The longest wait for Prometheus to fetch the last results: its usual interval, and a second.
 _LAST_SCRAPE_SECONDS = 16.0

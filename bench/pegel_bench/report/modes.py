@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel_bench.result import Report
+from pegel_bench.results.result import Report
 
 RISKS = {
     "0": "The producer waits for nothing, so it does not learn of records that are lost.",

@@ -17,8 +17,8 @@ from pegel_bench.report.conditions import conditions
 from pegel_bench.report.figures import COLUMNS, LIMITED_P99
 from pegel_bench.report.modes import limited_latency
 from pegel_bench.report.table import ratio_rows, summary_rows
-from pegel_bench.result import HIGHEST_RATE, RATE_STEPS, Report
-from pegel_bench.verdict import judge
+from pegel_bench.results.result import HIGHEST_RATE, RATE_STEPS, Report
+from pegel_bench.results.verdict import judge
 
 _TITLES = {RATE_STEPS: "Latency against load", HIGHEST_RATE: "Highest rate"}
 _VERDICTS = {"LOST": "bad", "FAILED": "bad", "missed": "bad", "better": "good", "holds": "good"}

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from html import escape
 from pathlib import Path
 
-from pegel_bench.result import Report, Row
+from pegel_bench.results.result import Report, Row
 
 _WIDTH, _LEFT, _RIGHT, _TOP, _LANE, _BAR = 860, 170, 24, 34, 62, 24
 _BEFORE = 1_000.0

@@ -7,9 +7,9 @@ from pathlib import Path
 
 from rich.console import Console
 
-from pegel_bench.profiles import Profile
+from pegel_bench.probes.profiles import Profile
 from pegel_bench.report.flames import flames
-from pegel_tools.cli.tables import show_table
+from pegel_tools.cli.shared.tables import show_table
 
 
 def write_table(found: Sequence[Profile], console: Console | None = None) -> None:

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from pegel.metrics import Point, Reading
 from pegel_bench.report import declared as d
 from pegel_bench.report.figures import COLUMNS, older_names
-from pegel_bench.result import Row, figure_summary, grouped
+from pegel_bench.results.result import Row, figure_summary, grouped
 
 UNCHECKED, ALL_THERE, FAILED = 0, 1, 2
 

@@ -10,7 +10,7 @@ from rich.markup import escape
 from rich.status import Status
 
 from pegel_bench.report.figures import LIMITED_P99, RECORDS
-from pegel_bench.result import HIGHEST_RATE, RATE_STEPS, Row
+from pegel_bench.results.result import HIGHEST_RATE, RATE_STEPS, Row
 
 
 class Screen:

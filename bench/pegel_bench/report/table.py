@@ -9,8 +9,16 @@ from rich.text import Text
 
 from pegel_bench.report.conditions import conditions
 from pegel_bench.report.figures import COLUMNS, HEADLINE, Figure, figure_of
-from pegel_bench.result import RATE_STEPS, Report, Row, figure_summary, grouped, ratio, summarize
-from pegel_tools.cli.tables import show_table
+from pegel_bench.results.result import (
+    RATE_STEPS,
+    Report,
+    Row,
+    figure_summary,
+    grouped,
+    ratio,
+    summarize,
+)
+from pegel_tools.cli.shared.tables import show_table
 
 
 def summary_rows(report: Report) -> list[tuple[str, list[str], list[list[str]]]]:

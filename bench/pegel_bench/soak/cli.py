@@ -7,11 +7,11 @@ import sys
 
 import click
 
-from pegel_bench.lines import Lines
-from pegel_bench.options import INTERRUPTED
-from pegel_tools.cli.options import fail, parse_settings
-from pegel_tools.cli.output import print_json, print_table
-from pegel_tools.cli.value_types import Directory, Number
+from pegel_bench.shared.lines import Lines
+from pegel_bench.shared.options import INTERRUPTED
+from pegel_tools.cli.shared.options import fail, parse_settings
+from pegel_tools.cli.shared.output import print_json, print_table
+from pegel_tools.cli.shared.value_types import Directory, Number
 
 
 @click.command(

@@ -15,7 +15,7 @@ from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.chaos.wakeups import missed_wakeups
 from pegel_bench.load.access import log_in_all
 from pegel_bench.load.encryption import encrypt_all
-from pegel_bench.processes import resident_mb
+from pegel_bench.shared.processes import resident_mb
 from pegel_bench.soak.churn import Churn
 from pegel_bench.soak.load import MIB, PARTITIONS, Counts, Load
 from pegel_bench.soak.streams import PADDING

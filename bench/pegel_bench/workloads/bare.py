@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from pegel.errors import PegelError
 from pegel.runtime.own_programs import module_command
 from pegel_bench.load.bare import connect
-from pegel_bench.processes import signals_held
+from pegel_bench.shared.processes import signals_held
 
 FOLLOWERS = 2
 # Total bytes written by each replica; with small requests, the run ends earlier.

@@ -7,12 +7,12 @@ from dataclasses import replace
 from itertools import product
 
 import pegel
-from pegel_bench.bench import Bench
-from pegel_bench.goals import Against, Goal
 from pegel_bench.load.access import access
 from pegel_bench.load.clients import IN_GROUP, WRITING
 from pegel_bench.load.libraries.meter import CALL, columns
 from pegel_bench.load.spec import LibraryLoad, records_in
+from pegel_bench.results.goals import Against, Goal
+from pegel_bench.run.bench import Bench
 from pegel_bench.workloads.consume import fill
 
 _COMPARED = ("pegel", "librdkafka")

@@ -7,10 +7,10 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from pegel.errors import PegelError
-from pegel_bench.advice import with_advice
-from pegel_bench.bench import Bench
 from pegel_bench.load.spec import FETCH_BYTES, ConsumeLoad, LoadResult, ProduceLoad, WriteLoad
-from pegel_bench.targets import Target
+from pegel_bench.results.advice import with_advice
+from pegel_bench.run.bench import Bench
+from pegel_bench.systems.targets import Target
 
 # All at once: the first record of each partition is due immediately.
 _FIRST_RECORDS_RATE = 1_000_000.0

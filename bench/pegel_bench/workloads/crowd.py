@@ -14,16 +14,16 @@ from dataclasses import replace
 from typing import Any
 
 from pegel.testing import LocalCluster
-from pegel_bench.bench import Bench
-from pegel_bench.fleet import run_workers, settle
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.spec import EndToEndLoad, GroupsLoad, Load, ProduceLoad
-from pegel_bench.processes import resident_mb, total_cpu_seconds
-from pegel_bench.quiet import NOTE, Quiet
-from pegel_bench.result import Row
-from pegel_bench.rows import to_row
-from pegel_bench.targets import Target, check_own
-from pegel_bench.waiting import until
+from pegel_bench.results.result import Row
+from pegel_bench.results.rows import to_row
+from pegel_bench.run.bench import Bench
+from pegel_bench.run.fleet import run_workers, settle
+from pegel_bench.run.quiet import NOTE, Quiet
+from pegel_bench.shared.processes import resident_mb, total_cpu_seconds
+from pegel_bench.systems.targets import Target, check_own
+from pegel_bench.systems.waiting import until
 from pegel_bench.workloads.consume import write_to_each
 from pegel_bench.workloads.failover import Failure, await_replicas
 

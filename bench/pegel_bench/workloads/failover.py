@@ -9,14 +9,14 @@ from dataclasses import replace
 from typing import Any
 
 from pegel.testing import ClusterError, LocalCluster
-from pegel_bench.bench import Bench
 from pegel_bench.demo.timeline import failover as logged_moments
-from pegel_bench.fleet import run_together
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.spec import ProbeLoad
-from pegel_bench.result import Row
-from pegel_bench.rows import to_row
-from pegel_bench.targets import Target, check_own
+from pegel_bench.results.result import Row
+from pegel_bench.results.rows import to_row
+from pegel_bench.run.bench import Bench
+from pegel_bench.run.fleet import run_together
+from pegel_bench.systems.targets import Target, check_own
 from pegel_bench.workloads.throughput import ACKS
 
 _BEFORE = 1.5

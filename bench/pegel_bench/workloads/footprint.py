@@ -8,14 +8,14 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from pegel.config import parse_bootstrap
-from pegel_bench.bench import Bench
-from pegel_bench.fleet import settle
 from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.load.wire import connect
-from pegel_bench.processes import resident_mb, total_cpu_seconds
-from pegel_bench.quiet import NOTE, Quiet
-from pegel_bench.result import Row
-from pegel_bench.targets import Target, check_own
+from pegel_bench.results.result import Row
+from pegel_bench.run.bench import Bench
+from pegel_bench.run.fleet import settle
+from pegel_bench.run.quiet import NOTE, Quiet
+from pegel_bench.shared.processes import resident_mb, total_cpu_seconds
+from pegel_bench.systems.targets import Target, check_own
 from pegel_bench.workloads.identities import make_identities, seconds_taken_over
 
 _SETTLE = 3.0

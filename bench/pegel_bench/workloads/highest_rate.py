@@ -10,13 +10,13 @@ import math
 from collections.abc import Sequence
 from dataclasses import replace
 
-from pegel_bench import delay
-from pegel_bench.bench import Bench
 from pegel_bench.load import budget
 from pegel_bench.load.spec import EndToEndLoad, ProduceLoad
-from pegel_bench.rate_search import Outcome, Step, highest_held, lowest_missed, next_rate
-from pegel_bench.result import HIGHEST_RATE, RATE_STEPS, Row
-from pegel_bench.targets import Target
+from pegel_bench.results.rate_search import Outcome, Step, highest_held, lowest_missed, next_rate
+from pegel_bench.results.result import HIGHEST_RATE, RATE_STEPS, Row
+from pegel_bench.run.bench import Bench
+from pegel_bench.systems import delay
+from pegel_bench.systems.targets import Target
 from pegel_bench.workloads.throughput import ACKS
 
 # A rate of 5 % more than the cluster can handle delays the median record by this share of the

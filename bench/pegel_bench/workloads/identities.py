@@ -11,7 +11,7 @@ import pegel
 from pegel.errors import PegelError
 from pegel.testing import ClusterError
 from pegel_bench.load.encryption import authority
-from pegel_bench.targets import Target
+from pegel_bench.systems.targets import Target
 
 _AT_ONCE = 32
 _TAKEN_OVER_WITHIN = 120.0

@@ -9,10 +9,10 @@ from dataclasses import replace
 
 import pegel
 from pegel.testing import LocalCluster
-from pegel_bench.bench import Bench
 from pegel_bench.load.spec import ProduceLoad
-from pegel_bench.stutter import stuttering
-from pegel_bench.targets import Target, administer, check_own
+from pegel_bench.run.bench import Bench
+from pegel_bench.systems.stutter import stuttering
+from pegel_bench.systems.targets import Target, administer, check_own
 
 NOTHING, NO_MAJORITY, SLOW_BROKER = FAULTS = ("nothing", "no-majority", "slow-broker")
 # Seconds of load beside a slow broker before the measurement begins.

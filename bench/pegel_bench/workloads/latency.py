@@ -7,8 +7,8 @@ from dataclasses import replace
 from itertools import product
 from typing import TypeVar
 
-from pegel_bench.bench import Bench
 from pegel_bench.load.spec import EndToEndLoad, ProduceLoad
+from pegel_bench.run.bench import Bench
 from pegel_bench.workloads.throughput import ACKS
 
 _Load = TypeVar("_Load", bound=ProduceLoad)

@@ -11,12 +11,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from pegel.runtime.own_programs import module_command
-from pegel_bench.bench import Bench
 from pegel_bench.load.spec import TOPIC_PREFIX, ProduceLoad
 from pegel_bench.load.topic_churn import TopicChurn
-from pegel_bench.processes import signals_held
-from pegel_bench.result import Row
-from pegel_bench.targets import Target
+from pegel_bench.results.result import Row
+from pegel_bench.run.bench import Bench
+from pegel_bench.shared.processes import signals_held
+from pegel_bench.systems.targets import Target
 
 
 def pressure(bench: Bench, spec: ProduceLoad, programs: Sequence[int], folder: str | None) -> None:

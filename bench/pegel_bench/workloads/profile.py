@@ -13,13 +13,13 @@ from pathlib import Path
 import pegel
 from pegel.errors import PegelError
 from pegel.testing import LocalCluster
-from pegel_bench.fleet import Interrupt, run_workers
 from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.load.values import Values
 from pegel_bench.load.wire import prepare
-from pegel_bench.processes import total_cpu_seconds
-from pegel_bench.profiles import Profile
-from pegel_bench.sampled import FILE, THREADS
+from pegel_bench.probes.profiles import Profile
+from pegel_bench.probes.sampled import FILE, THREADS
+from pegel_bench.run.fleet import Interrupt, run_workers
+from pegel_bench.shared.processes import total_cpu_seconds
 from pegel_bench.workloads.bare import bare
 from pegel_bench.workloads.throughput import ACKS
 
@@ -35,7 +35,7 @@ Stacks = Counter[tuple[str, ...]]
 class SampledCluster(LocalCluster):
     """Its nodes count their stacks after they have been restarted."""
 
-    _node_module = "pegel_bench.sampled"
+    _node_module = "pegel_bench.probes.sampled"
 
 
 def profile(acks: Sequence[str], load: ProduceLoad, say: Callable[[str], None]) -> list[Profile]:

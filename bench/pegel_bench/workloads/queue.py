@@ -10,9 +10,9 @@ from dataclasses import replace
 import pegel
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
-from pegel_bench.bench import Bench
 from pegel_bench.load.spec import ProduceLoad, QueueLoad
-from pegel_bench.targets import Target, administer
+from pegel_bench.run.bench import Bench
+from pegel_bench.systems.targets import Target, administer
 from pegel_bench.workloads.consume import fill
 
 # The highest value that Apache Kafka accepts; by default, a group has 200 members at most.

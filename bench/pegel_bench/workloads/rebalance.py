@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from pegel_bench.bench import Bench
 from pegel_bench.load.spec import ProduceLoad, RebalanceLoad
+from pegel_bench.run.bench import Bench
 from pegel_bench.workloads.consume import write_to_each
 
 PROTOCOLS = ("classic", "consumer")

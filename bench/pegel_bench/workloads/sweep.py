@@ -13,10 +13,10 @@ from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 
-from pegel_bench.bench import Bench
 from pegel_bench.load.spec import ProduceLoad
-from pegel_bench.quiet import NOTE, Quiet
-from pegel_bench.targets import Target
+from pegel_bench.run.bench import Bench
+from pegel_bench.run.quiet import NOTE, Quiet
+from pegel_bench.systems.targets import Target
 
 
 def sweep(bench: Bench, spec: ProduceLoad, over: str, values: Sequence[int]) -> None:

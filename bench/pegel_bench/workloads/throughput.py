@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import product
 
-from pegel_bench.bench import Bench
 from pegel_bench.load.spec import ProduceLoad
+from pegel_bench.run.bench import Bench
 
 ACKS = {"0": 0, "1": 1, "all": -1}
 

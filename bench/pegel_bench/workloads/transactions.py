@@ -7,8 +7,8 @@ from contextlib import ExitStack
 from dataclasses import replace
 from itertools import product
 
-from pegel_bench.bench import Bench
 from pegel_bench.load.spec import ConsumeLoad, TransactionLoad
+from pegel_bench.run.bench import Bench
 from pegel_bench.workloads.consume import check_filled
 
 # For the topic that is read: each partition has a marker after this many records.

@@ -30,7 +30,7 @@ from pegel_broker.local_cluster.layout import (
     write_durably,
 )
 from pegel_broker.local_cluster.raft_files import was_heard_of
-from pegel_tools.cli.value_types import Directory
+from pegel_tools.cli.shared.value_types import Directory
 from pegel_tools.health.local_nodes import how_to_vote
 
 if TYPE_CHECKING:

@@ -18,8 +18,8 @@ from pegel_broker.local_cluster.directory_lock import NODE_LOCK
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
 from pegel_broker.membership.known_controllers import CONFIGURED_FILE, read_controllers
 from pegel_broker.node.server_command import read_config
-from pegel_tools.cli.value_types import Directory
-from pegel_tools.cli.vocabulary import preview_options
+from pegel_tools.cli.shared.value_types import Directory
+from pegel_tools.cli.shared.vocabulary import preview_options
 
 
 @click.command(short_help="Continue with one controller if a majority is lost for good.")

@@ -42,8 +42,8 @@ from pegel_broker.node.server_command import (
     until_eof_option,
 )
 from pegel_tools.addons.schemas.option import schema_registry_option
-from pegel_tools.cli.login import read_password
-from pegel_tools.cli.value_types import Directory
+from pegel_tools.cli.shared.login import read_password
+from pegel_tools.cli.shared.value_types import Directory
 
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig

@@ -26,7 +26,7 @@ from pegel_deploy.image.conventions import BITNAMI, ContainerError
 from pegel_deploy.image.environment import prepare
 from pegel_deploy.image.forming import Claim
 from pegel_deploy.image.membership import membership
-from pegel_tools.cli.early_sigterm import exit_on_sigterm
+from pegel_tools.cli.shared.early_sigterm import exit_on_sigterm
 
 _log = logging.getLogger("pegel.container")
 

@@ -38,9 +38,9 @@ from pegel_deploy.monitor.stack import (
     port_problem,
     prometheus_program,
 )
-from pegel_tools.cli.command_config import chosen_properties, command_config_option
-from pegel_tools.cli.output import echo
-from pegel_tools.cli.value_types import Directory
+from pegel_tools.cli.shared.command_config import chosen_properties, command_config_option
+from pegel_tools.cli.shared.output import echo
+from pegel_tools.cli.shared.value_types import Directory
 
 _ONLY_TLS = (
     "requires TLS, which `pegel monitor` does not use. Run Prometheus with the prometheus.yml that "

@@ -22,8 +22,8 @@ from pegel.errors import PegelError
 from pegel.protocol.build import BUILD
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
-from pegel_bench.kafka import KafkaCluster, missing_tools
-from pegel_tools.cli.value_types import Directory
+from pegel_bench.systems.kafka import KafkaCluster, missing_tools
+from pegel_tools.cli.shared.value_types import Directory
 
 # For the full scale: all replicas, and the table once more while it is compacted.
 _DISK_BYTES = 14 * 10**9

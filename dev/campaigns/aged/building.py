@@ -19,9 +19,9 @@ from pegel.protocol.record_batch.batch import read_header
 from pegel.runtime.checksum import crc32c
 from pegel.testing import LocalCluster
 from pegel_bench.chaos.transactional_copy import TransactionalCopy
-from pegel_bench.kafka import KafkaCluster
 from pegel_bench.load.blocking_client import BlockingClient
-from pegel_bench.waiting import until
+from pegel_bench.systems.kafka import KafkaCluster
+from pegel_bench.systems.waiting import until
 
 Cluster = LocalCluster | KafkaCluster
 # A topic without a history, and with the transactions and groups of `pegel chaos`.

@@ -16,8 +16,8 @@ from pegel.errors import PegelError
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel_bench.chaos.load import Load
 from pegel_bench.load.blocking_client import BlockingClient
-from pegel_bench.processes import resident_mb
-from pegel_bench.waiting import TIMEOUT
+from pegel_bench.shared.processes import resident_mb
+from pegel_bench.systems.waiting import TIMEOUT
 
 _PROBE_PAUSE = 0.02
 _LOOK_PAUSE = 0.1

@@ -10,7 +10,7 @@ from rich.console import Console
 from rich.text import Text
 
 from dev.campaigns.aged.trial import ALL_KILLED, COORDINATOR_KILLED, LEADER_KILLED, Result
-from pegel_tools.cli.tables import show_table
+from pegel_tools.cli.shared.tables import show_table
 
 PEGEL, KAFKA = "Pegel", "Apache Kafka"
 

@@ -23,7 +23,7 @@ from pegel_bench.chaos.campaign import ACKNOWLEDGED_BEFORE
 from pegel_bench.chaos.load import Load
 from pegel_bench.chaos.transactional_copy import TransactionalCopy
 from pegel_bench.load.blocking_client import BlockingClient
-from pegel_bench.waiting import until
+from pegel_bench.systems.waiting import until
 
 LEADER_KILLED, COORDINATOR_KILLED, ALL_KILLED = "leader killed", "coordinator killed", "all killed"
 # The default of log.cleaner.dedupe.buffer.size.

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from dev.campaigns.exactly_once.expected import Lines, copied, counted, joined
 from dev.support.losses import Values
-from pegel_bench.kafka import VERSION, classpath
+from pegel_bench.systems.kafka import VERSION, classpath
 
 _JARS = {"org.apache.kafka:kafka-streams": VERSION, "org.slf4j:slf4j-simple": "1.7.36"}
 _SOURCE = Path(__file__).with_name("Counting.java")

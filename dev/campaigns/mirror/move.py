@@ -30,7 +30,7 @@ from dev.support.background import in_background
 from dev.support.losses import by_partition
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
-from pegel_bench.kafka import KafkaCluster
+from pegel_bench.systems.kafka import KafkaCluster
 
 GROUP = "billing"
 

@@ -27,7 +27,7 @@ from dev.support.manual import PAGES
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.parsing import properties_file
 from pegel.testing import ClusterError, LocalCluster
-from pegel_bench import kafka
+from pegel_bench.systems import kafka
 
 VERSION = "3.7.1.Final"
 TOPIC, PARTITIONS = "shop.public.orders", 3

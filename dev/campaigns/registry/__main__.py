@@ -24,7 +24,7 @@ from dev.support.background import in_background
 from dev.support.losses import read_committed
 from dev.support.registry_client import record
 from pegel.testing import LocalCluster
-from pegel_bench.kafka import KafkaCluster
+from pegel_bench.systems.kafka import KafkaCluster
 from pegel_tools.addons.registry.core.records import NOOP
 
 TOPIC = "_schemas"

@@ -14,7 +14,7 @@ from random import Random
 from typing import Any
 
 from dev.campaigns.schema_changes.tally import Tally
-from pegel_bench.kafka import classpath
+from pegel_bench.systems.kafka import classpath
 from pegel_tools.addons.registry.formats.limits import InvalidSchemaError
 from pegel_tools.addons.registry.formats.schemas import incompatibilities, parse
 

@@ -18,7 +18,7 @@ import pegel
 from dev.compatibility import client_results, kept
 from dev.compatibility.clients.programs import PROGRAMS, Program, lines
 from pegel.testing import LocalCluster
-from pegel_bench.kafka import KafkaCluster
+from pegel_bench.systems.kafka import KafkaCluster
 
 # Kafka looks for transactions that are too late every 10 seconds.
 _KAFKA = {"transaction.abort.timed.out.transaction.cleanup.interval.ms": "500"}

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from importlib.metadata import version
 from pathlib import Path
 
-from pegel_bench.kafka import VERSION, classpath
+from pegel_bench.systems.kafka import VERSION, classpath
 
 _FOLDER = Path(__file__).parent
 _ROOT = _FOLDER.parents[2]

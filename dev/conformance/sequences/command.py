@@ -20,7 +20,7 @@ from dev.conformance.sequences.pair import Compared, Pair
 from dev.conformance.sequences.search import LOTS, Found, search
 from dev.conformance.sequences.simulated import Workers
 from dev.conformance.servers import RIGHTS, connected, kafka
-from pegel_bench.kafka import KafkaCluster
+from pegel_bench.systems.kafka import KafkaCluster
 
 # For thousands of short-lived topics, and transactions that time out. Periodic work grows with each
 # of them: it runs rarely, and they are forgotten soon.

@@ -22,14 +22,14 @@ from dev.support.command import INTERRUPTED
 from pegel.errors import PegelError
 from pegel.protocol.build import IS_FULL_BUILD
 from pegel.testing import ClusterError
-from pegel_bench.bench import Watcher
-from pegel_bench.fleet import Interrupt
-from pegel_bench.flush_time import flush_ms
-from pegel_bench.interpreter import is_optimized
-from pegel_bench.kafka import missing_tools
+from pegel_bench.probes.flush_time import flush_ms
+from pegel_bench.probes.interpreter import is_optimized
 from pegel_bench.report import picture
 from pegel_bench.report.screen import Screen
-from pegel_bench.result import Report, Row
+from pegel_bench.results.result import Report, Row
+from pegel_bench.run.bench import Watcher
+from pegel_bench.run.fleet import Interrupt
+from pegel_bench.systems.kafka import missing_tools
 
 FULL = Effort(rounds=5, seconds=3.0, first_warm_up=8.0)
 TRIAL = Effort(rounds=1, seconds=0.5, first_warm_up=0.0)

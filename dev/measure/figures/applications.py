@@ -15,11 +15,11 @@ from pathlib import Path
 
 from dev.measure.figures.catalogue import Application
 from pegel.errors import PegelError
-from pegel_bench.bench import Bench
 from pegel_bench.load.spec import ProduceLoad
-from pegel_bench.processes import run_to_end, total_cpu_seconds
-from pegel_bench.result import Row
-from pegel_bench.targets import Target
+from pegel_bench.results.result import Row
+from pegel_bench.run.bench import Bench
+from pegel_bench.shared.processes import run_to_end, total_cpu_seconds
+from pegel_bench.systems.targets import Target
 
 _SOURCE = Path(__file__).with_name("services")
 # Rounds are this much longer than others, so that they include commits, which come every 5 s.

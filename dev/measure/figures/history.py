@@ -24,14 +24,14 @@ from dev.measure.figures.stored_topics import (
     keyed_batches,
 )
 from pegel.errors import PegelError
-from pegel_bench.bench import Bench
-from pegel_bench.fleet import run_workers
 from pegel_bench.load.latencies import Latencies
 from pegel_bench.load.spec import ConsumeLoad, ProduceLoad, records_in
-from pegel_bench.processes import ThreadMeter
-from pegel_bench.result import Row
-from pegel_bench.targets import Target, administer
-from pegel_bench.waiting import until
+from pegel_bench.results.result import Row
+from pegel_bench.run.bench import Bench
+from pegel_bench.run.fleet import run_workers
+from pegel_bench.shared.processes import ThreadMeter
+from pegel_bench.systems.targets import Target, administer
+from pegel_bench.systems.waiting import until
 
 _PARTITIONS, _COMPACTED_PARTITIONS = 6, 3
 # What each partition gets for each second of a round.

@@ -9,12 +9,12 @@ from collections.abc import Callable
 
 import pegel
 from pegel.errors import PegelError
-from pegel_bench.bench import Bench
-from pegel_bench.kafka import classpath
 from pegel_bench.load.values import json_values
-from pegel_bench.processes import run_to_end, total_cpu_seconds
-from pegel_bench.result import Row
-from pegel_bench.targets import Target
+from pegel_bench.results.result import Row
+from pegel_bench.run.bench import Bench
+from pegel_bench.shared.processes import run_to_end, total_cpu_seconds
+from pegel_bench.systems.kafka import classpath
+from pegel_bench.systems.targets import Target
 
 PARTITIONS = 24
 _PAYLOADS = 10_000

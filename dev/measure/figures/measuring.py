@@ -25,14 +25,14 @@ from dev.measure.figures.kafka_tools import kafka_tools
 from dev.measure.figures.memory import level_memory
 from dev.measure.figures.result import still_improve
 from pegel.errors import PegelError
-from pegel_bench.baseline import TOPIC_CONFIG
-from pegel_bench.bench import Bench, Watcher
-from pegel_bench.fleet import Interrupt
-from pegel_bench.kafka import DEFAULT_HEAP
 from pegel_bench.load.spec import LibraryLoad, ProbeLoad, ProduceLoad, records_in
-from pegel_bench.result import Report, Row
-from pegel_bench.rounds import WARM_UP, order
-from pegel_bench.targets import Plan, Target, kill_own, targets
+from pegel_bench.results.result import Report, Row
+from pegel_bench.run.bench import Bench, Watcher
+from pegel_bench.run.fleet import Interrupt
+from pegel_bench.run.rounds import WARM_UP, order
+from pegel_bench.systems.kafka import DEFAULT_HEAP
+from pegel_bench.systems.targets import Plan, Target, kill_own, targets
+from pegel_bench.workloads.baseline import TOPIC_CONFIG
 from pegel_bench.workloads.clients import clients
 from pegel_bench.workloads.consume import consume
 from pegel_bench.workloads.failover import failover

@@ -6,7 +6,7 @@ from dev.measure.figures.catalogue import ACKS, BATCH_BYTES, write_key
 from dev.measure.figures.result import Result
 from pegel_bench.report.picture import CSS, NAMES
 from pegel_bench.report.svg import WIDTH, Bar, bars
-from pegel_bench.result import summarize
+from pegel_bench.results.result import summarize
 
 _HEIGHT = 260
 _WHISKERS = (

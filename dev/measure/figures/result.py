@@ -8,8 +8,8 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from dev.measure.figures.catalogue import CLIENTS, FIGURES, Figure
-from pegel_bench.result import Row
-from pegel_bench.rounds import is_improving
+from pegel_bench.results.result import Row
+from pegel_bench.run.rounds import is_improving
 
 ROOT = Path(__file__).resolve().parents[3]
 RESULT_FILE = ROOT / "docs" / "reference" / "performance.json"

@@ -26,8 +26,8 @@ from pegel_bench.load.access import receive_frame
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.values import json_values
 from pegel_bench.load.wire import CLIENT_ID, PRODUCE_VERSION
-from pegel_bench.targets import Target, administer
-from pegel_bench.waiting import until
+from pegel_bench.systems.targets import Target, administer
+from pegel_bench.systems.waiting import until
 
 LEADER, FOLLOWER = 1, 2
 TIMEOUT = 120.0

@@ -20,7 +20,7 @@ from dev.measure.figures.catalogue import (
 )
 from dev.measure.figures.method import method
 from dev.measure.figures.result import PEGEL, Result
-from pegel_bench.result import summarize
+from pegel_bench.results.result import summarize
 
 # Medians that differ by less than this factor count as equal.
 EQUAL_BELOW = 1.1

@@ -19,7 +19,7 @@ import pytest
 from pegel.runtime import network
 from pegel.runtime.disk import RealDisk, SyncError
 from pegel.runtime.file_limit import raise_limit
-from pegel_bench.processes import resident_mb
+from pegel_bench.shared.processes import resident_mb
 
 F_FULLFSYNC = 51
 IDLE = getattr(socket, "TCP_KEEPIDLE", None) or socket.TCP_KEEPALIVE

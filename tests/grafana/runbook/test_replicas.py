@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pegel
 from dev.support.waiting import wait_until
-from pegel_bench.stutter import stuttering
+from pegel_bench.systems.stutter import stuttering
 from pegel_broker.log.checkpoint_files import HIGH_WATERMARK_FILE, decode_offsets
 from tests.grafana.load import TOPIC
 from tests.grafana.runbook.conftest import network

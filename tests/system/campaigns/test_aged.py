@@ -20,7 +20,7 @@ from pegel.admin.events import BROKER_FENCED, BROKER_REGISTERED, ClusterEvent
 from pegel.protocol.partitioning import partition_for
 from pegel.protocol.record_batch.batch import check_batch, read_header
 from pegel.protocol.record_batch.decode import decode_batch
-from pegel_bench.waiting import until
+from pegel_bench.systems.waiting import until
 
 TINY = History(0.0002, now_ms=1_700_000_000_000)
 

@@ -18,7 +18,7 @@ from dev.support.kafka_jars import CLASSPATH
 from dev.support.processes import WAIT
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
-from pegel_bench.kafka import KafkaCluster
+from pegel_bench.systems.kafka import KafkaCluster
 from tests.system.interop.java_tools import JAVA
 
 pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.nightly]

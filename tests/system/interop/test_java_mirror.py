@@ -22,7 +22,7 @@ from dev.support.waiting import wait_until
 from pegel import Client, ConsumerRecord, TopicPartition
 from pegel.admin.types import ConfigResourceType
 from pegel.testing import LocalCluster
-from pegel_bench.kafka import KafkaCluster
+from pegel_bench.systems.kafka import KafkaCluster
 from pegel_broker.coordinator.runtime.effects import Record
 from pegel_broker.coordinator.transaction.records import read_record
 from tests.system.interop.java_tools import JAVA

@@ -14,7 +14,7 @@ import pytest
 import pegel
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
-from pegel_bench.kafka import classpath
+from pegel_bench.systems.kafka import classpath
 
 # The clients come from the indexes of Go, Maven and Python.
 pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.nightly]

@@ -18,7 +18,7 @@ from dev.support.asking import ask_page
 from dev.support.browser import open_page
 from dev.support.kafka_jars import CLASSPATH
 from dev.support.processes import WAIT
-from pegel_bench.kafka import KafkaCluster
+from pegel_bench.systems.kafka import KafkaCluster
 
 pytestmark = [pytest.mark.interop, pytest.mark.java, pytest.mark.process, pytest.mark.nightly]
 

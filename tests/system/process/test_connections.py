@@ -14,7 +14,7 @@ import pytest
 
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
-from pegel_bench.processes import resident_mb
+from pegel_bench.shared.processes import resident_mb
 
 pytestmark = [pytest.mark.process, pytest.mark.ci]
 

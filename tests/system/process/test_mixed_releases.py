@@ -11,7 +11,7 @@ import pegel
 from dev.support.load import PATIENCE, Load
 from dev.support.upgrades import RECENT_CASES, ROOT, Nodes, sources_of
 from pegel.runtime.free_ports import Ports
-from pegel_bench.stutter import stuttering
+from pegel_bench.systems.stutter import stuttering
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 

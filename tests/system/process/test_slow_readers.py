@@ -13,7 +13,7 @@ from dev.support.processes import WAIT, create, raw, receive_produce, send_produ
 from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, FetchTopic
 from pegel.testing import LocalCluster
-from pegel_bench.processes import resident_mb
+from pegel_bench.shared.processes import resident_mb
 
 pytestmark = [pytest.mark.process, pytest.mark.ci]
 

@@ -22,7 +22,7 @@ from pegel.protocol.messages.list_offsets import (
     ListOffsetsResponse,
     ListOffsetsTopicResponse,
 )
-from pegel_tools.cli.consume import _Silence
+from pegel_tools.cli.records.consume import _Silence
 from tests.tools.cli.harness import fake_cluster, pegel, start
 
 

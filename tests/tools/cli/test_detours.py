@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from click.testing import CliRunner
 
-from pegel_tools.cli.last_records import find_last_records
 from pegel_tools.cli.main import pegel as command
+from pegel_tools.cli.records.last_records import find_last_records
 from tests.client.consumer.simulated import simulated
 from tests.tools.cli.harness import fake_cluster, pegel
 

@@ -1,8 +1,8 @@
 """How `pegel explain` and `pegel cluster health` print their findings."""
 
 from pegel.admin.types import PartitionDescription
-from pegel_tools.cli.events import _can_lose
-from pegel_tools.cli.explain import _print_one
+from pegel_tools.cli.cluster.events import _can_lose
+from pegel_tools.cli.monitoring.explain import _print_one
 from pegel_tools.health.explain import explain_partition
 
 

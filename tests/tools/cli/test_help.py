@@ -8,8 +8,8 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from pegel_tools.cli.group import ConnectionOption
 from pegel_tools.cli.main import pegel
+from pegel_tools.cli.shared.group import ConnectionOption
 from tests.tools.cli.commands import COMMANDS
 
 

@@ -19,8 +19,8 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
-from pegel_tools.cli.login import login_credentials, read_password
-from pegel_tools.cli.options import cluster_options, explain
+from pegel_tools.cli.shared.login import login_credentials, read_password
+from pegel_tools.cli.shared.options import cluster_options, explain
 from tests.tools.cli.harness import fake_cluster, pegel, start
 
 pytestmark = pytest.mark.ci

@@ -8,7 +8,7 @@ import uuid
 import pytest
 
 from pegel.admin.types import QuorumDescription, QuorumReplica
-from pegel_tools.cli.quorum import _print
+from pegel_tools.cli.cluster.quorum import _print
 from pegel_tools.dry_run.quorum_impact import after_leaving, files_of_removed
 
 ADD = "`pegel cluster add --controller`, then the `pegel cluster quorum add …` that it prints"

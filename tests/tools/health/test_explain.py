@@ -22,8 +22,8 @@ from pegel.admin.types import (
 )
 from pegel.monitoring.reasons import Election, Reason
 from pegel.types import TopicPartition
-from pegel_tools.cli.explain import _sentence, clock_time
-from pegel_tools.cli.quorum import _print
+from pegel_tools.cli.cluster.quorum import _print
+from pegel_tools.cli.monitoring.explain import _sentence, clock_time
 from pegel_tools.health.damage import ONLY_REPLICA
 from pegel_tools.health.explain import (
     CAUSES,

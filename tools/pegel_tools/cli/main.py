@@ -10,8 +10,8 @@ import sys
 
 import click
 
-from pegel_tools.cli.early_sigterm import exit_on_sigterm
-from pegel_tools.cli.group import OpenGroup
+from pegel_tools.cli.shared.early_sigterm import exit_on_sigterm
+from pegel_tools.cli.shared.group import OpenGroup
 
 GROUP = "pegel.commands"
 # Listed in this order; other installed commands follow by name.
@@ -89,7 +89,7 @@ class _Commands(OpenGroup):
         except click.ClickException as error:
             if not sys.stderr.isatty():
                 raise
-            from pegel_tools.cli.output import echo
+            from pegel_tools.cli.shared.output import echo
 
             error.show(text := io.StringIO())
             for line in text.getvalue().splitlines():  # Click would not wrap them.
@@ -110,7 +110,7 @@ def _tell_version(context: click.Context, _option: click.Parameter, wanted: bool
     if wanted:
         from pegel.protocol.build import ADVICE, BUILD
         from pegel.runtime.version import current_version
-        from pegel_tools.cli.output import echo, echo_wrapped
+        from pegel_tools.cli.shared.output import echo, echo_wrapped
 
         echo(f"pegel, version {current_version()} ({BUILD})")
         if BUILD in ADVICE and sys.stdout.isatty():  # Scripts read the last word.
@@ -164,7 +164,7 @@ def main() -> None:
     except OSError as error:
         if error.errno not in _FOR_THE_USER:
             raise
-        from pegel_tools.cli.output import echo
+        from pegel_tools.cli.shared.output import echo
 
         what = error.filename or "a file"
         echo(f"pegel: {what} cannot be written: {error.strerror}", err=True)

@@ -22,7 +22,7 @@ from pegel_broker.config.node_config import PROTOCOLS
 from pegel_deploy.addons.registry.variables import treatment
 from pegel_deploy.files import SECRET, save
 from pegel_deploy.image.scripts.connecting import broker_in
-from pegel_tools.cli.early_sigterm import exit_on_sigterm
+from pegel_tools.cli.shared.early_sigterm import exit_on_sigterm
 
 _PREFIX = "SCHEMA_REGISTRY_"
 _BOOTSTRAP = "KAFKASTORE_BOOTSTRAP_SERVERS"

@@ -17,8 +17,8 @@ from pegel.runtime.version import current_version
 from pegel_deploy.image.conventions import ContainerError
 from pegel_deploy.image.forming import UnreachableError
 from pegel_deploy.image.zookeeper import ZooKeeper
-from pegel_tools.cli.client_properties import ClientProperties, read_client_properties
-from pegel_tools.cli.login import credentials_of
+from pegel_tools.cli.shared.client_properties import ClientProperties, read_client_properties
+from pegel_tools.cli.shared.login import credentials_of
 
 Say = Callable[[str], None]
 

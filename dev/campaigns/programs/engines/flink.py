@@ -26,7 +26,7 @@ from dev.campaigns.runner import Program, say, until
 from dev.support.node import RawClient, produce
 from pegel.protocol.record_batch import encode_batch
 from pegel.testing import ClusterError
-from pegel_bench import kafka
+from pegel_bench.systems import kafka
 
 VERSION, CONNECTOR = "2.2.1", "5.0.0-2.2"
 TITLE = f"Flink {VERSION}"

@@ -19,7 +19,7 @@ from dev.campaigns.programs.engines.stage import SMALL_JVM, Stage, numbers, requ
 from dev.campaigns.runner import TIMEOUT, say, until
 from pegel.runtime.free_ports import HOST
 from pegel.testing import ClusterError
-from pegel_bench import kafka
+from pegel_bench.systems import kafka
 
 VERSION = "4.3.0"
 TITLE = f"Spark {VERSION}"

@@ -14,9 +14,9 @@ import click
 
 from pegel.runtime.plurals import counted
 from pegel_tools.addons.backups.salvage_report import report_salvaged
-from pegel_tools.cli.group import Group
-from pegel_tools.cli.move_progress import pace_text
-from pegel_tools.cli.options import (
+from pegel_tools.cli.cluster.move_progress import pace_text
+from pegel_tools.cli.shared.group import Group
+from pegel_tools.cli.shared.options import (
     cluster_options,
     connect,
     explain,
@@ -25,9 +25,9 @@ from pegel_tools.cli.options import (
     parse_settings,
     run,
 )
-from pegel_tools.cli.output import echo, print_json, print_table, show_progress
-from pegel_tools.cli.value_types import RATE, Directory
-from pegel_tools.cli.vocabulary import preview_options, time_option
+from pegel_tools.cli.shared.output import echo, print_json, print_table, show_progress
+from pegel_tools.cli.shared.value_types import RATE, Directory
+from pegel_tools.cli.shared.vocabulary import preview_options, time_option
 from pegel_tools.sizes import size_text
 
 if TYPE_CHECKING:

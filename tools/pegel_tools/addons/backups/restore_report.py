@@ -8,7 +8,7 @@ from pegel.runtime.plurals import counted
 from pegel_tools.addons.backups.format import time_text
 from pegel_tools.addons.backups.plan import Plan, TopicPlan, some
 from pegel_tools.addons.backups.restore import Restored
-from pegel_tools.cli.output import echo, print_json, print_table
+from pegel_tools.cli.shared.output import echo, print_json, print_table
 from pegel_tools.sizes import size_text
 
 _BATCHES_NAMED = 10

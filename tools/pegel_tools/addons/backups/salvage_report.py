@@ -6,8 +6,8 @@ import shlex
 from typing import TYPE_CHECKING
 
 from pegel.runtime.plurals import counted
-from pegel_tools.cli.options import fail
-from pegel_tools.cli.output import echo, print_json, print_table
+from pegel_tools.cli.shared.options import fail
+from pegel_tools.cli.shared.output import echo, print_json, print_table
 
 if TYPE_CHECKING:
     from pegel_tools.addons.backups.salvage import Salvaged

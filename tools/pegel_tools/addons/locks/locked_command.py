@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING
 
 from pegel.runtime.plurals import counted
 from pegel.runtime.process_family import Guard, ProcessFamily
-from pegel_tools.cli.output import echo
-from pegel_tools.cli.signals import ending_signals
+from pegel_tools.cli.shared.output import echo
+from pegel_tools.cli.shared.signals import ending_signals
 
 if TYPE_CHECKING:
     from pegel.addons.locks.ownership import Ownership

@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel_tools.cli.group import Group
-from pegel_tools.cli.login import as_seen
-from pegel_tools.cli.options import (
+from pegel_tools.cli.shared.group import Group
+from pegel_tools.cli.shared.login import as_seen
+from pegel_tools.cli.shared.options import (
     arguments_checked,
     cluster_options,
     connect,
     explain,
     json_option,
 )
-from pegel_tools.cli.output import echo, highlight, print_json, print_table
-from pegel_tools.cli.times import show_seconds
-from pegel_tools.cli.value_types import SECONDS, WAIT, Typed
-from pegel_tools.cli.vocabulary import preview_options
+from pegel_tools.cli.shared.output import echo, highlight, print_json, print_table
+from pegel_tools.cli.shared.times import show_seconds
+from pegel_tools.cli.shared.value_types import SECONDS, WAIT, Typed
+from pegel_tools.cli.shared.vocabulary import preview_options
 
 if TYPE_CHECKING:
     from pegel.addons.locks.ownership import Ownership

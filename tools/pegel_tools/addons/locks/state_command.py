@@ -7,11 +7,17 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel_tools.cli.group import Group
-from pegel_tools.cli.login import as_seen
-from pegel_tools.cli.options import arguments_checked, cluster_options, connect, json_option, run
-from pegel_tools.cli.output import echo, is_output_closed, print_json, print_table, put_bytes
-from pegel_tools.cli.value_types import REVISION
+from pegel_tools.cli.shared.group import Group
+from pegel_tools.cli.shared.login import as_seen
+from pegel_tools.cli.shared.options import (
+    arguments_checked,
+    cluster_options,
+    connect,
+    json_option,
+    run,
+)
+from pegel_tools.cli.shared.output import echo, is_output_closed, print_json, print_table, put_bytes
+from pegel_tools.cli.shared.value_types import REVISION
 
 if TYPE_CHECKING:
     from pegel.addons.locks.entries import StateEntry

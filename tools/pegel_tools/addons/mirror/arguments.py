@@ -9,9 +9,14 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from pegel_tools.cli.command_config import warn_of_unused
-from pegel_tools.cli.login import MECHANISM_NAMES, credentials_of, read_password, with_options
-from pegel_tools.cli.value_types import SECONDS
+from pegel_tools.cli.shared.command_config import warn_of_unused
+from pegel_tools.cli.shared.login import (
+    MECHANISM_NAMES,
+    credentials_of,
+    read_password,
+    with_options,
+)
+from pegel_tools.cli.shared.value_types import SECONDS
 
 if TYPE_CHECKING:
     from pegel.client import AsyncClient
@@ -153,7 +158,7 @@ def connector(plan: Plan, timeout: float) -> Callable[[str], AsyncClient]:
 
 def _with_properties(options: ClientOptions, path: str) -> ClientOptions:
     from pegel.security.tls import client_contexts
-    from pegel_tools.cli.client_properties import read_client_properties
+    from pegel_tools.cli.shared.client_properties import read_client_properties
 
     try:
         file = read_client_properties(path)

@@ -14,11 +14,11 @@ import click
 
 from pegel.runtime.parsing.addresses import address_here, write_address
 from pegel_tools.addons.mirror.arguments import chosen_plan, connector, route_options
-from pegel_tools.cli import options as cli
-from pegel_tools.cli.group import Group
-from pegel_tools.cli.output import echo, print_json, show_progress
-from pegel_tools.cli.signals import ending_signals
-from pegel_tools.cli.value_types import LISTENING, RATE, SECONDS, WAIT
+from pegel_tools.cli.shared import options as cli
+from pegel_tools.cli.shared.group import Group
+from pegel_tools.cli.shared.output import echo, print_json, show_progress
+from pegel_tools.cli.shared.signals import ending_signals
+from pegel_tools.cli.shared.value_types import LISTENING, RATE, SECONDS, WAIT
 from pegel_tools.sizes import size_text
 
 if TYPE_CHECKING:

@@ -11,8 +11,8 @@ from pegel_tools.addons.mirror.lag import Lag, total
 from pegel_tools.addons.mirror.routes import Route
 from pegel_tools.addons.mirror.session import Totals
 from pegel_tools.addons.mirror.verdict import Kind, Verdict, time_text
-from pegel_tools.cli.output import echo, print_table
-from pegel_tools.cli.times import show_seconds
+from pegel_tools.cli.shared.output import echo, print_table
+from pegel_tools.cli.shared.times import show_seconds
 from pegel_tools.sizes import rate_text
 
 

@@ -26,7 +26,7 @@ from pegel_tools.addons.mirror.inspection import Inspection
 from pegel_tools.addons.mirror.routes import MirrorError
 from pegel_tools.addons.mirror.source import copy_of
 from pegel_tools.addons.mirror.verdict import Kind, Seen, Verdict, assess
-from pegel_tools.cli.times import show_seconds
+from pegel_tools.cli.shared.times import show_seconds
 from pegel_tools.copying.settings import TIMESTAMP_TYPE
 
 _POLL = 0.2

@@ -29,7 +29,7 @@ from pegel_tools.addons.mirror.positions import (
 )
 from pegel_tools.addons.mirror.routes import Route
 from pegel_tools.addons.mirror.source import Source, copy_of
-from pegel_tools.cli.times import show_seconds
+from pegel_tools.cli.shared.times import show_seconds
 from pegel_tools.copying.proof import Bounds, Proof
 from pegel_tools.copying.settings import (
     RETENTION_BYTES,

@@ -12,10 +12,10 @@ from click.core import ParameterSource
 
 from pegel.runtime.parsing.addresses import address_here, write_address
 from pegel_tools.addons.schemas.option import schema_registry_option, schemas_at
-from pegel_tools.cli.options import cluster_options, connect, fail, run
-from pegel_tools.cli.output import echo
-from pegel_tools.cli.signals import ending_signals
-from pegel_tools.cli.value_types import LISTENING
+from pegel_tools.cli.shared.options import cluster_options, connect, fail, run
+from pegel_tools.cli.shared.output import echo
+from pegel_tools.cli.shared.signals import ending_signals
+from pegel_tools.cli.shared.value_types import LISTENING
 
 
 @click.command(short_help="Serve a live page of any Kafka cluster.")

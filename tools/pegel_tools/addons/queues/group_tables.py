@@ -13,8 +13,8 @@ from pegel_tools.addons.queues.job_counts import (
     progress_document,
     waiting,
 )
-from pegel_tools.cli.output import echo, highlight, print_table
-from pegel_tools.cli.times import show_seconds
+from pegel_tools.cli.shared.output import echo, highlight, print_table
+from pegel_tools.cli.shared.times import show_seconds
 
 if TYPE_CHECKING:
     from pegel.admin.types import GroupDescription, PartitionLag

@@ -20,10 +20,10 @@ import click
 
 from pegel.runtime.untrusted_text import visible
 from pegel_tools.addons.queues.watchdog import watchdog
-from pegel_tools.cli.options import arguments_checked, cluster_options, connect, fail, run
-from pegel_tools.cli.output import echo
-from pegel_tools.cli.signals import ending_signals
-from pegel_tools.cli.value_types import SECONDS
+from pegel_tools.cli.shared.options import arguments_checked, cluster_options, connect, fail, run
+from pegel_tools.cli.shared.output import echo
+from pegel_tools.cli.shared.signals import ending_signals
+from pegel_tools.cli.shared.value_types import SECONDS
 
 _COUNT = click.IntRange(min=1)
 _EXAMPLE = "such as billing.tasks:send_invoice"

@@ -21,11 +21,11 @@ from pegel.runtime.parsing.sizes import parse_size
 from pegel_tools.addons.registry.core.decisions import Policy
 from pegel_tools.addons.registry.extra import missing_extra
 from pegel_tools.addons.registry.formats.schemas import LEVELS
-from pegel_tools.cli.login import login_credentials
-from pegel_tools.cli.options import chosen_tls, cluster_options, fail, run
-from pegel_tools.cli.output import echo
-from pegel_tools.cli.signals import ending_signals
-from pegel_tools.cli.value_types import LISTENING, WAIT, Typed
+from pegel_tools.cli.shared.login import login_credentials
+from pegel_tools.cli.shared.options import chosen_tls, cluster_options, fail, run
+from pegel_tools.cli.shared.output import echo
+from pegel_tools.cli.shared.signals import ending_signals
+from pegel_tools.cli.shared.value_types import LISTENING, WAIT, Typed
 
 if TYPE_CHECKING:
     from pegel import AsyncClient, ClientOptions

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from pegel_tools.addons.schemas.option import schema_registry_option, schemas_at
-from pegel_tools.cli.output import echo
+from pegel_tools.cli.shared.output import echo
 
 if TYPE_CHECKING:
     from pegel.addons.schemas.framing import Framed

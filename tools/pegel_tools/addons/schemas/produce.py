@@ -11,8 +11,8 @@ import click
 from pegel.runtime.untrusted_text import decode_text
 from pegel_tools.addons.schemas.copies import CopiedLines
 from pegel_tools.addons.schemas.option import chosen_registry, schema_registry_option
-from pegel_tools.cli.options import fail
-from pegel_tools.cli.produce import produce as plain
+from pegel_tools.cli.records.produce import produce as plain
+from pegel_tools.cli.shared.options import fail
 
 if TYPE_CHECKING:
     from pegel.addons.schemas.registry import New, Registry

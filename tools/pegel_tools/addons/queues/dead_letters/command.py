@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import click
 
 from pegel.runtime.plurals import counted
-from pegel_tools.cli.options import cluster_options, connect, fail, json_option
-from pegel_tools.cli.output import echo, print_json, print_table, put_bytes, show_progress
+from pegel_tools.cli.shared.options import cluster_options, connect, fail, json_option
+from pegel_tools.cli.shared.output import echo, print_json, print_table, put_bytes, show_progress
 
 if TYPE_CHECKING:
     from pegel.protocol.record_batch import Record

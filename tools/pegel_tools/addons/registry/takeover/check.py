@@ -20,7 +20,7 @@ from pegel_tools.addons.registry.storage.reader import TopicReader
 from pegel_tools.addons.registry.storage.topic import UnsafeTopicError, check_topic
 from pegel_tools.addons.registry.takeover import survey
 from pegel_tools.addons.registry.takeover.survey import Difference
-from pegel_tools.cli.output import echo, print_json, show_progress
+from pegel_tools.cli.shared.output import echo, print_json, show_progress
 
 _WIDTH = 80
 _PROGRESS_RECORDS = 1000

@@ -1,0 +1,1 @@
+"""How a result is judged: its rows and notes, its goals, and the verdict."""

@@ -1,0 +1,1 @@
+"""``pegel users``, ``rights``, ``quotas`` and ``certificates``."""

@@ -1,0 +1,148 @@
+"""``pegel cluster replace``: gives a lost node's vote and replicas to others, and removes it."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+import click
+
+from pegel_tools.cli.cluster.balance import (
+    concurrent_option,
+    limit_option,
+    show_plan,
+    until_forgotten,
+)
+from pegel_tools.cli.cluster.move_progress import apply
+from pegel_tools.cli.cluster.quorum import parse_controller
+from pegel_tools.cli.shared.options import cluster_options, connect, fail
+from pegel_tools.cli.shared.output import echo
+from pegel_tools.cli.shared.value_types import NODE
+from pegel_tools.cli.shared.vocabulary import preview_options
+from pegel_tools.health.local_nodes import local_nodes
+from pegel_tools.health.losses import SILENT_MS
+from pegel_tools.health.sparing import running_nodes
+
+if TYPE_CHECKING:
+    from pegel import AsyncClient
+
+_LOOK_INTERVAL = 0.25
+# A voter that has just died counts as responding for a while.
+_LOOKS = round((SILENT_MS / 1000 + 1) / _LOOK_INTERVAL)
+_CONNECT_TIMEOUT = 2.0
+
+
+@click.command()
+@click.argument("node", type=NODE, required=False)
+@cluster_options
+@click.option(
+    "--voter",
+    metavar="ID@HOST:PORT",
+    help="The running controller that gets the lost node's vote. [default: the one that "
+    "`pegel cluster add` runs in this directory]",
+)
+@preview_options("Replace the node.", default=True)
+@concurrent_option
+@limit_option
+async def replace(
+    node: int | None,
+    bootstrap: str,
+    timeout: float,
+    voter: str | None,
+    execute: bool,
+    concurrent: int,
+    limit: float | None,
+) -> None:
+    """Replace a node that is lost for good.
+
+    Start a spare node first. This command gives the spare the lost node's vote, if it had one,
+    rebuilds its replicas on the live brokers, and removes it from the cluster. NODE may be left
+    out if only one node is down. A running node is refused. If you interrupt the command, run it
+    again.
+
+    \b
+    pegel cluster replace --dry-run
+    pegel cluster replace
+    pegel cluster replace 2 --voter 4@broker-4:9093
+    """
+    from pegel_tools.balance.execution import look
+    from pegel_tools.balance.planner import plan
+    from pegel_tools.balance.replacement import check_replaceable, lost_node, next_voter
+    from pegel_tools.dry_run.rights import check_move_rights
+
+    if voter is not None:
+        parse_controller(voter)
+    async with connect(bootstrap, timeout) as client:
+        admin = client.admin
+        running = await _running(client, timeout)
+        quorum = await admin.describe_quorum(timeout=timeout)
+        found = await look(admin, timeout)
+        here = local_nodes((await admin.describe_cluster(timeout=timeout)).cluster_id)
+        voters = [v.node_id for v in quorum.voters]
+        lost = lost_node(node, found.brokers, voters, set(voters) - running, running)
+        check_replaceable(lost, found.brokers, found.partitions)
+        local = [one for one in here.yet_to_vote(voters) if here.pid(parse_controller(one)[0])]
+        successor = next_voter(lost, voters, [voter] if voter else local)
+        leaving = [b.node_id for b in found.brokers if b.node_id == lost]  # none for an arbiter
+        planned = plan(found.brokers, found.partitions, leaving=leaving, balance=False)
+        if not execute:
+            await check_move_rights(client, timeout)
+            if planned.moves:
+                show_plan(planned, found, show_all=False, as_json=False)
+            vote = f", and {successor} would get its vote" if successor else ""
+            echo(f"node {lost} would be removed{vote}")
+            return
+
+        echo(f"replacing node {lost}")
+        # The vote goes first: copying can take hours, in which the quorum could not lose a node.
+        if successor is not None:
+            node_id, host, port = parse_controller(successor)
+            await admin.add_controller(node_id, host, port, timeout=timeout)
+            echo(f"controller {node_id} has a vote")
+        if lost in voters:
+            await admin.remove_controller(lost, timeout=timeout)
+            echo(f"controller {lost} no longer votes")
+        todo = found.with_moving(planned.moves, lambda move: lost in move.removed)
+        if todo and (failed := await apply(client, todo, timeout, concurrent, limit, quiet=False)):
+            fail(failed)
+        if leaving:
+            found = await look(admin, timeout)
+            if any(b.node_id == lost and b.live for b in found.brokers):
+                fail(f"broker {lost} has come back: stop it, and run this command again")
+            if any(lost in p.replicas for p in found.partitions):
+                fail(f"broker {lost} got new replicas meanwhile: run this command again")
+            await admin.unregister_broker(lost, timeout=timeout)
+            await until_forgotten(client, lost, timeout)
+        echo(f"removed node {lost}; its files stay where they are until you delete them")
+
+
+async def _running(client: AsyncClient, timeout: float) -> set[int]:
+    """The nodes that run, including those whose broker is fenced because its disk has stalled."""
+    from pegel.monitoring.reasons import Reason
+    from pegel_tools.health.collector import collect
+
+    for _ in range(_LOOKS):
+        cluster = await client.admin.describe_cluster(timeout=timeout)
+        running = running_nodes(cluster, await client.admin.describe_quorum(timeout=timeout))
+        fenced = [broker for broker in cluster.brokers if broker.fenced]
+        if not any(broker.node_id in running for broker in fenced):
+            break
+        await asyncio.sleep(_LOOK_INTERVAL)
+    # An open port alone proves nothing: another node may have the address by now.
+    listening = [b.node_id for b in fenced if await _listens(b.host, b.port)]
+    if listening:
+        reasons = (await collect(client, timeout)).fenced_for
+        running.update(node for node in listening if reasons.get(node) == Reason.DISK_STALLED)
+    return running
+
+
+async def _listens(host: str, port: int) -> bool:
+    from pegel.runtime.network import RealNetwork
+
+    try:
+        async with asyncio.timeout(_CONNECT_TIMEOUT):
+            transport, _ = await RealNetwork().connect(asyncio.Protocol, host, port)
+    except OSError:
+        return False
+    transport.close()
+    return True

@@ -1,0 +1,1 @@
+"""``pegel produce``, ``consume`` and ``transactions``."""

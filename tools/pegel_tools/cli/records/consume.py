@@ -1,0 +1,570 @@
+"""``pegel consume``: prints records as lines on standard output."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import math
+import shlex
+import sys
+import time
+from base64 import b64encode
+from collections.abc import Awaitable, Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
+
+import click
+
+from pegel.runtime.plurals import counted
+from pegel.runtime.untrusted_text import visible_json
+from pegel_tools.addons.schemas.decoding import add_decoder_option
+from pegel_tools.cli.records.consume_limits import Limits
+from pegel_tools.cli.records.last_records import find_last_records
+from pegel_tools.cli.records.piped_records import PipedRecords
+from pegel_tools.cli.records.record_format import RecordFormat
+from pegel_tools.cli.shared.options import (
+    arguments_checked,
+    cluster_options,
+    connect,
+    fail,
+    run,
+)
+from pegel_tools.cli.shared.output import echo, put_bytes
+from pegel_tools.cli.shared.topic_patterns import expand_patterns
+from pegel_tools.cli.shared.value_types import SECONDS, Typed
+from pegel_tools.cli.shared.vocabulary import (
+    explains_patterns,
+    is_pattern,
+    partition_option,
+    refuse_lists,
+    time_option,
+)
+
+if TYPE_CHECKING:
+    from pegel.client import AsyncClient
+    from pegel.consumer.consumer import Consumer
+    from pegel.types import ConsumerBatch, TopicPartition
+
+_END_POLL = 0.1
+# Seconds for leaving the group after a signal and the last commit; a container gets ten in all.
+_LEAVE_TIMEOUT = 1.5
+# How long a broker may delay the response for a partition without records, when one is needed.
+_END_FETCH_WAIT = 0.02
+# After this many seconds without a record, check whether any can arrive at all.
+_SILENCE = 3.0
+# A pattern is compared with the cluster's topics at least this often, in seconds.
+_LOOK_AGAIN_MAX = 2.0
+# Partitions listed in one line; the rest are only counted.
+_NAMED_MAX = 5
+
+
+class DecodedColumns(NamedTuple):
+    """Keys and values of a batch decoded to JSON; None where they stay as they are."""
+
+    keys: Sequence[str | None]
+    values: Sequence[str | None]
+
+
+class Decoder(Protocol):
+    async def __call__(self, batch: ConsumerBatch, count: int) -> Sequence[Sequence[str | None]]:
+        """The ``DecodedColumns`` of the first ``count`` records."""
+
+
+def _parse_offset(text: str) -> int:
+    """kcat and rpk also take words and times here, for which this command has options."""
+    try:
+        return int(text)
+    except ValueError:
+        raise ValueError(
+            f"{text!r:.80} is not a whole number; see also --from-beginning, --since, --until and "
+            "--exit-at-end"
+        ) from None
+
+
+@click.command()
+@click.argument("topics", nargs=-1, required=True)
+@cluster_options
+@partition_option("Read only this partition; may be repeated. [default: all]", multiple=True)
+@click.option(
+    "-g", "--group", help="Consume as a member of this group, from its committed offsets."
+)
+@click.option(
+    "--from-beginning",
+    is_flag=True,
+    help="Start at the first record, not at the end; with --group, only where it has no offset.",
+)
+@click.option(
+    "-o",
+    "--offset",
+    type=Typed("integer", _parse_offset),
+    metavar="N",
+    help="Start at this offset in each partition; -5 starts with the last five records in each "
+    "partition.",
+)
+@time_option("--since", text="Start at this time.", past=False)
+@time_option(
+    "--until",
+    text="Stop each partition before its first record of this time or later. Without another "
+    "start, this implies --from-beginning; with --group, only if the time has passed.",
+    past=False,
+)
+@click.option("-n", "--max-records", type=click.IntRange(min=1), help="Stop after this many.")
+@click.option("-e", "--exit-at-end", is_flag=True, help="Stop at the current end of the topic.")
+@click.option(
+    "--idle-timeout",
+    type=SECONDS,
+    help="Stop when no record has come for this long. The exit code is then 1 if there were fewer "
+    "than --max-records.",
+)
+@click.option("--rack", default="", help="Read from a replica in this rack, if any (client.rack).")
+@click.option("--committed", is_flag=True, help="Read only committed records (read_committed).")
+@click.option("--with-keys", is_flag=True, help="Print the key and a tab before each value.")
+@click.option("--json", "as_json", is_flag=True, help="Print one JSON document per record.")
+@click.option(
+    "-f",
+    "--format",
+    "layout",
+    type=Typed("format", RecordFormat),
+    help="Print exactly this for each record, as kcat does: %s value, %k key, %t topic, "
+    "%p partition, %o offset, %T timestamp, %h headers, %S and %K length of value and key (-1: "
+    r"null), %R length of value as four bytes, \n line end, \t tab.",
+)
+@explains_patterns
+def consume(
+    topics: tuple[str, ...],
+    bootstrap: str,
+    timeout: float,
+    partition: tuple[int, ...],
+    group: str | None,
+    from_beginning: bool,
+    offset: int | None,
+    since: int | None,
+    max_records: int | None,
+    exit_at_end: bool,
+    committed: bool,
+    with_keys: bool,
+    as_json: bool,
+    until: int | None,
+    idle_timeout: float | None,
+    rack: str,
+    layout: RecordFormat | None,
+    decoder: Decoder | None = None,  # from the option of an add-on
+) -> None:
+    """Print the records of TOPICS as lines, until Ctrl-C or SIGTERM.
+
+    Reading starts at the end, unless an option says otherwise. A pattern also reads the topics that
+    are created later.
+
+    \b
+    pegel consume orders
+    pegel consume orders --from-beginning --exit-at-end | wc -l
+    pegel consume orders --partition 0 --offset 1000 --max-records 10 --json
+    pegel consume orders --since 10m --with-keys
+    pegel consume orders --group billing --from-beginning
+    pegel consume orders refunds --since 2h --until 1h -f '%t %k: %s\\n'
+    pegel consume orders --from-beginning -n 100 --idle-timeout 5s
+    pegel consume photos -p 0 --offset 7 -n 1 -f %s > cat.jpg
+    pegel consume '^orders-(eu|us)' --json
+    """
+    refuse_lists(topics)
+    _check_start(group, from_beginning, offset, since, until)
+    if partition and any(map(is_pattern, topics)):
+        raise click.UsageError("--partition needs the name of one topic, not a pattern")
+    if layout is not None and (as_json or with_keys):
+        raise click.UsageError("--format says what to print: leave out --json and --with-keys")
+    style: Style = layout or ("json" if as_json else "keys" if with_keys else "values")
+    has_start = from_beginning or (group, offset, since) != (None, None, None)
+    if until is not None and offset is None and since is None:
+        # A new group that started at the end would print nothing, and commit that end.
+        from_beginning = from_beginning or group is None or until <= time.time() * 1000
+    look_again = None
+    if any(map(is_pattern, topics)):
+        look_again = min(_LOOK_AGAIN_MAX, max(_END_POLL, (idle_timeout or math.inf) / 4))
+    limits = Limits(
+        records=max_records, at_end=exit_at_end, until=until, idle=idle_timeout, timeout=timeout
+    )
+
+    async def work() -> None:
+        async with connect(bootstrap, timeout, metadata_max_age=look_again) as client:
+            with arguments_checked():
+                consumer = client.consumer(
+                    *(() if partition else topics),
+                    partitions=[(topic, p) for topic in topics for p in partition] or None,
+                    group=group,
+                    offset_reset="earliest" if from_beginning else "latest",
+                    isolation="read_committed" if committed else "read_uncommitted",
+                    max_wait=_END_FETCH_WAIT if limits.ends_by_itself else 0.5,
+                    rack=rack,
+                )
+                await consumer.start()
+            async with consumer:
+                if exit_at_end or until is not None:
+                    await expand_patterns(client, topics, timeout)
+                if group is not None and exit_at_end and not from_beginning:
+                    await _warn_if_new(client, group, timeout)
+                await _seek(consumer, offset, since)
+                output = PipedRecords()
+                printing = _print(
+                    consumer,
+                    _Silence(client, topics, group, timeout),
+                    output,
+                    style,
+                    limits,
+                    decoder=decoder,
+                    since=since,
+                )
+                await _commit_after(printing, consumer, output)
+
+    # Ctrl-C is the normal way to end this command.
+    run(work(), interrupt_code=0)
+    is_short = idle_timeout is not None and max_records is not None and limits.left > 0
+    if not has_start and until is None and (is_short or (exit_at_end and sys.stderr.isatty())):
+        echo("pegel: reading started at the end; --from-beginning prints all records", err=True)
+    if is_short and max_records is not None:
+        fail(f"only {max_records - limits.left} of {counted(max_records, 'record')} came")
+
+
+add_decoder_option(consume)
+
+Style = Literal["json", "keys", "values"] | RecordFormat
+
+
+def _check_start(
+    group: str | None,
+    from_beginning: bool,
+    offset: int | None,
+    since: int | None,
+    until: int | None,
+) -> None:
+    starts = [from_beginning, offset is not None, since is not None]
+    if sum(starts) > 1:
+        raise click.UsageError("give only one of --from-beginning, --offset and --since")
+    if group is not None and (offset is not None or since is not None):
+        raise click.UsageError(
+            "a group continues at its committed offsets; `pegel groups reset-offsets` changes them"
+        )
+    if since is not None and until is not None and until <= since:
+        raise click.UsageError("--until must be later than --since")
+
+
+async def _seek(consumer: Consumer, offset: int | None, timestamp: int | None) -> None:
+    from pegel.errors import PegelError
+
+    if timestamp is not None:
+        await consumer.seek_to_time(timestamp)
+    if offset is None:
+        return
+    starts, ends = await consumer.beginning_offsets(), await consumer.end_offsets()
+    wanted = {tp: offset if offset >= 0 else end + offset for tp, end in ends.items()}
+    if offset >= 0:
+        _check_range(offset, starts, ends)
+    else:
+        with suppress(PegelError):  # printing gets as far as it can, and then meets the same error
+            wanted = await find_last_records(consumer, -offset, starts, ends)
+    for tp, end in ends.items():
+        consumer.seek(tp, min(max(starts[tp], wanted[tp]), end))
+
+
+async def _warn_if_new(client: AsyncClient, group: str, timeout: float) -> None:
+    """Say that a group without offsets is about to skip everything."""
+    from pegel.errors import PegelError
+
+    with suppress(PegelError):  # the consumer meets the same error, and reports it
+        if await client.admin.group_offsets(group, timeout=min(timeout, _SILENCE)):
+            return
+        echo(
+            f"pegel: group {group} has no offsets, so it starts at the end and skips all earlier "
+            "records; to read them, give a new group --from-beginning",
+            err=True,
+        )
+
+
+def _check_range(
+    offset: int, starts: dict[TopicPartition, int], ends: dict[TopicPartition, int]
+) -> None:
+    """Report partitions without this offset; raise an error if no partition has it yet."""
+    from pegel.errors import OffsetOutOfRangeError
+
+    short = {tp: end for tp, end in ends.items() if end < offset}
+    told = _named([f"{tp} ends at {end}" for tp, end in short.items()])
+    if short and len(short) == len(ends):
+        raise OffsetOutOfRangeError(f"offset {offset} is beyond the end: {told}")
+    if short:
+        echo(f"pegel: offset {offset} is beyond the end: {told}; reading from there", err=True)
+    for tp, start in starts.items():
+        if offset < start:
+            text = f"pegel: {tp} begins at {start}, older records are deleted; reading from there"
+            echo(text, err=True)
+
+
+def _named(things: Sequence[str]) -> str:
+    """The first few, and how many more there are."""
+    more = len(things) - _NAMED_MAX
+    return ", ".join(things[:_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
+
+
+class _Silence:
+    """Explains why no records arrive: partitions without a leader, or none assigned."""
+
+    def __init__(
+        self, client: AsyncClient, topics: Sequence[str], group: str | None, timeout: float
+    ) -> None:
+        self._client, self._topics = client, topics
+        self._group, self._timeout = group, timeout
+        self._reported: list[TopicPartition] = []
+        self._told_once = ""
+
+    async def wait_for_group(self, consumer: Consumer) -> None:
+        """Wait until the group is stable. Raises PegelError: its coordinator does not respond."""
+        from pegel.errors import RequestTimeoutError
+
+        while True:
+            try:
+                await consumer.wait_for_assignment(_SILENCE)
+                return
+            except RequestTimeoutError:
+                await self._explain_group()
+
+    async def _explain_group(self) -> None:
+        assert self._group is not None
+        admin = self._client.admin
+        found = await admin.describe_groups([self._group], timeout=self._timeout)
+        if self._group not in found:
+            return  # it is about to be created
+        state = found[self._group].state
+        why = (
+            "other members have all its partitions"
+            if state == "Stable"
+            else "waiting for its members"
+        )
+        more = f"`pegel explain --group {shlex.quote(self._group)}` says more"
+        self._tell_once(f"group {self._group} is {state}: {why}; {more}")
+
+    async def check_others(self, consumer: Consumer) -> None:
+        """Report records that wait for other members; raise PegelError if this one got nothing."""
+        from pegel.errors import PegelError
+
+        if self._group is None or not consumer.rebalances:
+            return
+        admin, waiting = self._client.admin, 0
+        with suppress(PegelError):  # the report is no reason to fail after printing everything
+            members = (await admin.describe_group(self._group, timeout=self._timeout)).members
+            if others := {tp for m in members for tp in m.partitions} - set(consumer.assignment):
+                lags = await admin.group_lag(self._group, timeout=self._timeout)
+                waiting = sum(p.records or 0 for p in lags if (p.topic, p.partition) in others)
+        if not waiting:
+            return
+        text = (
+            f"other members of group {self._group} have partitions with "
+            f"{counted(waiting, 'unread record')}; a member that was killed keeps its partitions "
+            "until its session ends"
+        )
+        if not consumer.assignment:
+            raise PegelError(text)
+        self._tell_once(text)
+
+    def _tell_once(self, text: str) -> None:
+        if text != self._told_once:
+            echo(f"pegel: {text}", err=True)
+            self._told_once = text
+
+    async def explain(self, consumer: Consumer) -> None:
+        """After a while without records, report once which assigned partitions have no leader."""
+        from pegel.errors import PegelError
+
+        if not consumer.assignment:
+            await self._explain_no_partitions()
+            return
+        with suppress(PegelError):  # the consumer itself reports an unavailable cluster
+            lost = await self._without_leader(consumer.assignment)
+            if lost and lost != self._reported:
+                named = _named([str(tp) for tp in lost])
+                echo(
+                    f"pegel: no leader: {named}; their records can be read once a broker that has "
+                    f"them is back (pegel explain {lost[0].topic} {lost[0].partition})",
+                    err=True,
+                )
+            self._reported = lost
+
+    async def _explain_no_partitions(self) -> None:
+        from pegel.errors import PegelError, TopicNotFoundError
+
+        try:
+            await expand_patterns(self._client, self._topics, self._timeout)
+            if self._group is not None:
+                await self._explain_group()
+        except TopicNotFoundError as error:
+            self._tell_once(f"{error} yet")
+        except PegelError as error:
+            if self._group is not None:
+                self._tell_once(f"group {self._group} has assigned no partitions yet: {error}")
+
+    async def _without_leader(self, assigned: Sequence[TopicPartition]) -> list[TopicPartition]:
+        from pegel.types import TopicPartition
+
+        admin, names = self._client.admin, {tp.topic for tp in assigned}
+        found = (
+            [await admin.describe_topic(*names)] if len(names) == 1 else await admin.list_topics()
+        )
+        without = [
+            TopicPartition(t.name, p.partition) for t in found for p in t.partitions if p.leader < 0
+        ]
+        mine = set(assigned)
+        return [tp for tp in without if tp in mine]
+
+
+async def _print(
+    consumer: Consumer,
+    silence: _Silence,
+    output: PipedRecords,
+    style: Style,
+    limits: Limits,
+    decoder: Decoder | None,
+    since: int | None,
+) -> bool:
+    """Print records; return whether there were as many as --max-records asks for."""
+    begun: set[TopicPartition] = set()
+    if limits.ends_by_itself:
+        await silence.wait_for_group(consumer)
+    while not await limits.are_reached(consumer):
+        output.check()
+        batch = await consumer.next_batch(timeout=_END_POLL if limits.ends_by_itself else _SILENCE)
+        if batch is None:
+            if not limits.ends_by_itself:
+                await silence.explain(consumer)
+            continue
+        tp = batch_partition(batch)
+        if since is not None and tp not in begun:
+            # The end of a transaction can be newer than the records after it, if they are copies.
+            first = next((i for i, at in enumerate(batch.timestamps) if at >= since), None)
+            if first is not None:
+                begun.add(tp)
+            if first != 0:
+                if first is not None:
+                    consumer.seek(tp, batch.offsets[first])
+                continue
+        count = limits.take(consumer, tp, batch)
+        if count:
+            try:
+                said = None if decoder is None else DecodedColumns(*await decoder(batch, count))
+            except asyncio.CancelledError:
+                consumer.seek(tp, batch.offsets[0])
+                raise
+            output.write(tp, batch.offsets[0], format_batch(batch, count, style, said))
+        if count < len(batch):  # so that a group resumes there
+            consumer.seek(tp, batch.offsets[count])
+    if limits.left:
+        await silence.check_others(consumer)
+    return limits.left == 0
+
+
+async def _commit_after(
+    printing: Awaitable[bool], consumer: Consumer, output: PipedRecords
+) -> None:
+    """Print until the end or an interrupt, and commit what the output's reader has got."""
+    is_complete = is_normal_end = False
+    try:
+        with suppress(asyncio.CancelledError):
+            is_complete = await printing
+            is_normal_end = True
+        if consumer.has_group and not is_complete:
+            await output.finish()
+    except BrokenPipeError:
+        if consumer.has_group and (unread := output.in_doubt()):
+            for tp, offset in unread.items():
+                consumer.seek(tp, offset)
+            await _commit_printed(consumer, is_normal_end=False)
+            echo(
+                "pegel: the output was closed, so the group will read the last records again; "
+                "--max-records takes an exact number",
+                err=True,
+            )
+        raise
+    await _commit_printed(consumer, is_normal_end=is_normal_end)
+
+
+async def _commit_printed(consumer: Consumer, *, is_normal_end: bool) -> None:
+    """Commit; at a normal end, a failure fails the command, unless a rebalance has caused it."""
+    from pegel.cluster.patience import SHORT_WAIT
+    from pegel.errors import CommitFailedError, PegelError
+    from pegel.protocol.errors import ErrorCode
+
+    if not consumer.has_group:
+        return
+    try:
+        await consumer.commit(timeout=None if is_normal_end else SHORT_WAIT)
+    except PegelError as error:
+        text = (
+            f"offsets were not committed, so the records printed last will be read again: {error}"
+        )
+        is_rebalance = (
+            isinstance(error, CommitFailedError) and error.code is not ErrorCode.REQUEST_TIMED_OUT
+        )
+        if is_normal_end and not is_rebalance:
+            raise PegelError(text) from None
+        echo(f"pegel: {text}", err=True)
+    finally:
+        if not is_normal_end:
+            await consumer.close(_LEAVE_TIMEOUT)
+
+
+def batch_partition(batch: ConsumerBatch) -> TopicPartition:
+    from pegel.types import TopicPartition
+
+    return TopicPartition(batch.topic, batch.partition)
+
+
+def format_batch(
+    batch: ConsumerBatch, count: int, style: Style, said: DecodedColumns | None = None
+) -> bytes:
+    """The first ``count`` records as lines, with decoded data (``said``) instead of bytes."""
+    if style == "json":
+        text = "".join(_json_lines(batch, count, said))
+        return (text if text.isascii() else visible_json(text)).encode()
+    values: Sequence[bytes | None] = batch.values[:count]
+    keys: Sequence[bytes | None] = () if style == "values" else batch.keys[:count]
+    if said is not None:
+        keys, values = _instead(batch.keys[:count], said.keys), _instead(values, said.values)
+    if isinstance(style, RecordFormat):
+        return style.apply(batch, keys, values)
+    plain = [b"" if v is None else v for v in values]
+    if style == "keys":
+        plain = [(k or b"") + b"\t" + v for k, v in zip(keys, plain, strict=True)]
+    plain.append(b"")
+    return b"\n".join(plain)
+
+
+def _instead(column: Sequence[bytes | None], said: Sequence[str | None]) -> list[bytes | None]:
+    return [
+        data if text is None else text.encode() for data, text in zip(column, said, strict=True)
+    ]
+
+
+def _json_lines(batch: ConsumerBatch, count: int, said: DecodedColumns | None) -> list[str]:
+    lines: list[str] = []
+    for i in range(count):
+        document: dict[str, object] = {
+            "topic": batch.topic,
+            "partition": batch.partition,
+            "offset": batch.offsets[i],
+            "timestamp": batch.timestamps[i],
+        }
+        key, value = (None, None) if said is None else (said.keys[i], said.values[i])
+        for name, data, text in (("key", batch.keys[i], key), ("value", batch.values[i], value)):
+            if text is None:
+                put_bytes(document, name, data)
+            else:
+                document[name] = json.loads(text)
+                # `pegel produce --json-lines` prefers these, so that a copy has the same bytes.
+                document[f"{name}_base64"] = b64encode(data or b"").decode()
+        headers = batch.headers[i]
+        if headers:
+            document["headers"] = [_header(name, value) for name, value in headers]
+        lines.append(json.dumps(document, ensure_ascii=False) + "\n")
+    return lines
+
+
+def _header(name: str, value: bytes | None) -> dict[str, object]:
+    header: dict[str, object] = {"name": name}
+    put_bytes(header, "value", value)
+    return header

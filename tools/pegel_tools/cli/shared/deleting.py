@@ -1,0 +1,54 @@
+"""Commands that delete several things: what can be deleted is, whatever happens to the others."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Awaitable, Callable, Sequence
+
+from pegel_tools.cli.shared.options import explain
+from pegel_tools.cli.shared.output import echo, print_json
+
+
+async def delete_each(
+    kind: str,
+    names: Sequence[str],
+    delete: Callable[[str], Awaitable[object]],
+    *,
+    as_json: bool,
+    execute: bool = True,
+    absent: tuple[type[Exception], ...] = (),
+) -> None:
+    """Report each deletion, and each error; exits with code 1 if there was one.
+
+    If the cluster does not respond, the others are not tried: each would take as long.
+
+    Args:
+        execute: False for a preview, in which ``delete`` only checks a name.
+        absent: errors that mean that there is nothing to delete, and are no failure.
+    """
+    from pegel.errors import AuthenticationError, BrokerError, NoControllerError
+
+    deleted: list[str] = []
+    has_failed = False
+    for name in names:
+        try:
+            await delete(name)
+        except (AuthenticationError, NoControllerError):
+            raise
+        except absent:
+            echo(f"pegel: there is no {kind} {name}", err=True)
+            continue
+        except BrokerError as error:
+            has_failed = True
+            echo(f"pegel: {explain(error)}", err=True)
+            continue
+        deleted.append(name)
+        if not as_json:
+            echo(f"{'deleted' if execute else 'would delete'} {kind} {name}")
+    if as_json:
+        preview = {"deleted": [], "executed": False, "would_delete": deleted}
+        print_json({"deleted": deleted, "executed": True} if execute else preview)
+    elif deleted and not execute:
+        echo("nothing was changed; run it with --execute to do it")
+    if has_failed:
+        sys.exit(1)

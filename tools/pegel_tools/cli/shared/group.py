@@ -1,0 +1,154 @@
+"""Groups of commands: the list in ``--help``, and commands that other packages add."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import cached_property
+from importlib.metadata import EntryPoint, entry_points
+from sys import maxsize
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from pegel_tools.cli.shared import help_layout
+
+
+class ConnectionOption(click.Option):
+    """Says how to reach the cluster. The help lists these after a command's own options."""
+
+
+def was_typed(ctx: click.Context | None, name: str | None) -> bool:
+    """Whether the command line, or a file that it names, has given this option to ``ctx``."""
+    return ctx is not None and ctx.get_parameter_source(name or "") is ParameterSource.COMMANDLINE
+
+
+def _inherited_arguments(group: click.Context, command: click.Command | None) -> list[str]:
+    """Return the connection options that were typed before a subcommand, to pass them on."""
+    return [
+        f"{option.opts[-1]}={group.params[option.name]}"
+        for option in (command.params if command else ())
+        if isinstance(option, ConnectionOption)
+        and option.name in group.params
+        and was_typed(group, option.name)
+    ]
+
+
+def _laid_out(command: click.Command | None) -> click.Command | None:
+    """Lay the help out once the command is complete, with the options of add-ons."""
+    if command is not None:
+        command.params = sorted(command.params, key=lambda one: isinstance(one, ConnectionOption))
+        command.context_class = help_layout.Context
+    return command
+
+
+class Group(click.Group):
+    """Describes each command with a whole sentence, on two lines if necessary.
+
+    Args:
+        hints: what to do instead, for commands that people expect but that do not exist. A key
+            such as "grow --dry-run" is for an option that one of the group's commands lacks.
+    """
+
+    context_class = help_layout.Context
+
+    def __init__(self, *args: Any, hints: Mapping[str, str] = {}, **attributes: Any) -> None:
+        super().__init__(*args, **attributes)
+        self._hints = hints
+
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        return _laid_out(super().get_command(ctx, cmd_name))
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        words = list(args)  # click removes those that it has parsed
+        try:
+            return super().parse_args(ctx, args)
+        except click.NoSuchOption as error:
+            if advice := self._advice(error.option_name, ctx, words):
+                raise click.UsageError(advice, ctx) from None
+            raise
+
+    def invoke(self, ctx: click.Context) -> Any:
+        try:
+            return super().invoke(ctx)
+        except click.NoSuchOption as error:
+            option = error.option_name
+            if hint := self._hints.get(f"{ctx.invoked_subcommand} {option}"):
+                raise click.UsageError(f"No such option {option!r}. {hint}", error.ctx) from None
+            raise
+
+    def _advice(self, option: str, ctx: click.Context, words: list[str]) -> str:
+        """Where to put an option that belongs to a command among ``words``, or ""."""
+        for index in range(1, len(words)):
+            path, parameter = self._find_option(option, ctx, words[index:])
+            # In `--group work`, `work` is the option's value, although a command has that name.
+            if parameter is not None and (parameter.is_flag or words[index - 1] != option):
+                return f"Put {option} after the command: `{ctx.command_path} {path} {option} …`."
+        return ""
+
+    def _find_option(
+        self, option: str, ctx: click.Context, words: list[str]
+    ) -> tuple[str, click.Option | None]:
+        """Return the command that ``words`` begin with, and its option of this name, if any."""
+        command = self.get_command(ctx, words[0])
+        if isinstance(command, Group) and len(words) > 1:
+            path, parameter = command._find_option(option, ctx, words[1:])
+            return f"{words[0]} {path}", parameter
+        options = [p for p in command.params if isinstance(p, click.Option)] if command else []
+        return words[0], next((p for p in options if option in (*p.opts, *p.secondary_opts)), None)
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        name = args[0]
+        is_missing = not name.startswith("-") and self.get_command(ctx, name) is None
+        if is_missing and not ctx.resilient_parsing and (hint := self._hint(ctx, args)):
+            raise click.UsageError(f"No such command {name!r}. {hint}", ctx)
+        found, command, rest = super().resolve_command(ctx, args)
+        return found, command, [*_inherited_arguments(ctx, command), *rest]
+
+    def _hint(self, ctx: click.Context, args: list[str]) -> str:
+        """What to do instead of the unknown command with which ``args`` begins, or ""."""
+        if args[0] in self._hints:
+            return self._hints[args[0]]
+        # At the top, the second word is often a group, as in `pegel create topics`.
+        if ctx.parent is not None and len(args) > 1 and args[1] in self.list_commands(ctx):
+            return f"The command comes first: `{ctx.command_path} {args[1]} …`."
+        return ""
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        commands = [(name, self.get_command(ctx, name)) for name in self.list_commands(ctx)]
+        rows = [
+            (name, command.get_short_help_str(maxsize))
+            for name, command in commands
+            if command is not None and not command.hidden
+        ]
+        with formatter.section("Commands"):
+            formatter.write_dl(rows)
+
+
+class OpenGroup(Group):
+    """Also has the commands in ``entry_point_group``, and imports each only when it is used.
+
+    Which of them exist depends on the installed packages.
+    """
+
+    def __init__(self, *args: Any, entry_point_group: str, **attributes: Any) -> None:
+        super().__init__(*args, **attributes)
+        self._entry_point_group = entry_point_group
+
+    @cached_property
+    def _found(self) -> dict[str, EntryPoint]:
+        """Cached, because it reads the metadata of every installed distribution."""
+        return {point.name: point for point in entry_points(group=self._entry_point_group)}
+
+    def list_commands(self, ctx: click.Context) -> list[str]:
+        return sorted({*super().list_commands(ctx), *self._found})
+
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        command = super().get_command(ctx, cmd_name)
+        if command is None and cmd_name in self._found:
+            command = self._found[cmd_name].load()
+            assert isinstance(command, click.Command)
+            return _laid_out(command)
+        return command

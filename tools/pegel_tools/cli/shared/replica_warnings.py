@@ -1,0 +1,79 @@
+"""Warns if a topic's replicas and its ``min.insync.replicas`` protect less than they seem to."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from pegel.runtime.plurals import counted
+from pegel_tools.cli.shared.output import echo
+
+if TYPE_CHECKING:
+    from pegel import AsyncClient
+
+MINIMUM = "min.insync.replicas"
+
+
+async def check_minimum(
+    client: AsyncClient,
+    name: str,
+    changes: Mapping[str, str | None],
+    replicas: int | None,
+    timeout: float,
+) -> None:
+    """Check a topic whose settings have changed; ``replicas`` is its new number of them, if any."""
+    from pegel.errors import PegelError
+
+    if replicas is None and MINIMUM not in changes:
+        return
+    with suppress(PegelError):  # the change has succeeded, and only a warning needs these
+        replicas = (
+            replicas or (await client.admin.describe_topic(name, timeout=timeout)).replication
+        )
+        if (minimum := changes.get(MINIMUM)) is None:
+            found = await client.admin.topic_settings(MINIMUM, [name], timeout=timeout)
+            minimum = found.get(name, "")
+            if minimum == "1" and replicas >= 3:
+                _warn_of_low_minimum(name, replicas)
+            elif minimum == str(replicas) and replicas > 1:
+                _warn_of_no_spare_replica(name, replicas)
+        warn_of_minimum(name, minimum, replicas)
+
+
+def _warn_of_low_minimum(name: str, replicas: int) -> None:
+    echo(
+        f"pegel: {MINIMUM} is 1, so even with {replicas} replicas, acks=all may acknowledge a "
+        "record that only the leader has; to require two copies, run",
+        err=True,
+    )
+    echo(f"  pegel topics alter {name} --set {MINIMUM}=2", err=True)
+
+
+def _warn_of_no_spare_replica(name: str, replicas: int) -> None:
+    echo(
+        f"pegel: {MINIMUM} is {replicas}, so with {replicas} replicas, the loss or restart of any "
+        "of their brokers stops writes with acks=all; to keep writing then, run",
+        err=True,
+    )
+    echo(f"  pegel topics alter {name} --set {MINIMUM}={replicas - 1}", err=True)
+
+
+def warn_of_one_replica(name: str) -> None:
+    echo(
+        "pegel: it has only one replica: while its broker is down, nobody can read or write it, "
+        "and its records are lost with that disk; to keep them on three brokers, run",
+        err=True,
+    )
+    echo(f"  pegel topics alter {name} --replication 3", err=True)
+
+
+def warn_of_minimum(name: str, minimum: str, replicas: int) -> None:
+    if minimum.strip().isdecimal() and int(minimum) > replicas:
+        echo(
+            f"pegel: min.insync.replicas is {int(minimum)}, but the topic has only "
+            f"{counted(replicas, 'replica')}: writes with acks=all need every replica in sync; "
+            f"to change the setting, run `pegel topics configs {name} --set "
+            "min.insync.replicas=N`",
+            err=True,
+        )

@@ -1,0 +1,94 @@
+"""``pegel topics delete``: by name at once, and by pattern after a preview."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING
+
+import click
+
+from pegel_tools.cli.shared.deleting import delete_each
+from pegel_tools.cli.shared.options import cluster_options, connect, fail, json_option
+from pegel_tools.cli.shared.output import echo
+from pegel_tools.cli.shared.topic_patterns import expand_patterns
+from pegel_tools.cli.shared.vocabulary import (
+    checked_topics,
+    explains_patterns,
+    is_pattern,
+    preview_options,
+)
+
+if TYPE_CHECKING:
+    from pegel.admin.admin import Admin
+    from pegel.client import AsyncClient
+
+
+@click.command()
+@click.argument("names", nargs=-1, required=True, callback=checked_topics)
+@cluster_options
+@click.option("--if-exists", is_flag=True, help="Succeed if there is no such topic.")
+@preview_options("Delete the topics. This is the default unless a name is a pattern.", default=None)
+@json_option()
+@explains_patterns
+async def delete(
+    names: tuple[str, ...],
+    bootstrap: str,
+    timeout: float,
+    if_exists: bool,
+    execute: bool | None,
+    as_json: bool,
+) -> None:
+    """Delete topics and all their records.
+
+    \b
+    pegel topics delete orders refunds --if-exists
+    pegel topics delete '^test-'              # shows what would be deleted
+    pegel topics delete '^test-' --execute
+    """
+    from pegel.errors import TopicNotFoundError
+
+    if execute is None:
+        execute = not any(map(is_pattern, names))
+    async with connect(bootstrap, timeout) as client:
+        chosen = await expand_patterns(client, names, timeout, must_match=not if_exists)
+        if not execute:
+            await _check_enabled(client.admin, timeout)
+            await _warn_of_rights(client, chosen, timeout)
+        step = client.delete_topic if execute else partial(_check_topic, client.admin)
+        await delete_each(
+            "topic",
+            chosen,
+            partial(step, timeout=timeout),
+            as_json=as_json,
+            execute=execute,
+            absent=(TopicNotFoundError,) if if_exists else (),
+        )
+
+
+async def _check_enabled(admin: Admin, timeout: float) -> None:
+    """Brokers cannot try a deletion out, so a preview looks for their reasons to refuse one."""
+    from pegel.errors import PegelError
+
+    with suppress(PegelError):  # deleting does not need the right to describe brokers
+        broker = (await admin.describe_cluster(timeout=timeout)).controller_id
+        configs = await admin.describe_config("broker", str(broker), timeout=timeout)
+        if any((one.name, one.value) == ("delete.topic.enable", "false") for one in configs):
+            fail("topics cannot be deleted, because the cluster has delete.topic.enable=false")
+
+
+async def _warn_of_rights(client: AsyncClient, names: list[str], timeout: float) -> None:
+    """Only warn, because brokers do not report Delete on the cluster, which would also do."""
+    from pegel.errors import AuthorizationError
+    from pegel_tools.dry_run.rights import check_topic_rights
+
+    try:
+        await check_topic_rights(client, names, "delete", timeout)
+    except AuthorizationError as error:
+        echo(f"pegel: this will fail unless you have Delete on the cluster: {error}", err=True)
+
+
+async def _check_topic(admin: Admin, name: str, *, timeout: float) -> None:
+    topic = await admin.describe_topic(name, timeout=timeout)
+    if topic.is_internal and all(p.leader >= 0 for p in topic.partitions):
+        fail(f"{name} is an internal topic, which can be deleted only if it is broken")
