@@ -181,17 +181,6 @@ def _head(metric: Metric, openmetrics_format: bool) -> bytes:
     return f"# HELP {name} {text}\n# TYPE {name} {metric.kind}\n".encode()
 
 
-def render(
-    readings: Iterable[Reading],
-    *,
-    openmetrics_format: bool = False,
-    others: Sequence[Collector] = (),
-    pause: Callable[[], None] = _nothing,
-) -> tuple[str, bytes]:
-    """Write a single page with a new ``Writer``: the content type and the page."""
-    return Writer(others, pause).page(readings, openmetrics_format=openmetrics_format)
-
-
 def number(value: float) -> str:
     """A number as in both formats."""
     value = float(value)

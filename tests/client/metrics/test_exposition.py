@@ -13,7 +13,7 @@ from prometheus_client.parser import text_string_to_metric_families as read_text
 from prometheus_client.registry import Collector
 
 from pegel.metrics import Catalogue, Column, Histogram
-from pegel.metrics.exposition import COLUMN_GAIN, SLICE, Writer, families, render, wants_openmetrics
+from pegel.metrics.exposition import COLUMN_GAIN, SLICE, Writer, families, wants_openmetrics
 from pegel.metrics.histogram import SECONDS
 
 
@@ -52,7 +52,7 @@ def test_both_formats_can_be_parsed(openmetrics: bool) -> None:
     histogram.observe(0.001)
     histogram.observe(30.0)
     odd = 'a"b\\c\nd'
-    kind, body = render(
+    kind, body = Writer().page(
         [(size, [((odd,), 3)]), (total, [((), 7)]), (taken, [(("Produce",), histogram)])],
         openmetrics_format=openmetrics,
     )
@@ -84,7 +84,7 @@ def test_the_writer_yields_and_computes_no_sample_in_advance() -> None:
         nonlocal made, pauses
         made, pauses = 0, pauses + 1
 
-    render([(gauge, points())], pause=pause)
+    Writer(pause=pause).page([(gauge, points())])
     assert most <= SLICE
     assert pauses == 10_000 // SLICE + 1  # and once before the metrics of others
 
@@ -107,7 +107,7 @@ def test_it_writes_the_same_as_prometheus_client(openmetrics: bool) -> None:
         def collect(self):  # type: ignore[no-untyped-def]
             yield from families(readings)
 
-    ours = render(readings, openmetrics_format=openmetrics)[1].decode()
+    ours = Writer().page(readings, openmetrics_format=openmetrics)[1].decode()
     write = generate_openmetrics if openmetrics else generate_latest
     theirs = write(Theirs()).decode()  # type: ignore[no-untyped-call]
 
@@ -127,7 +127,7 @@ def test_it_writes_the_same_as_prometheus_client(openmetrics: bool) -> None:
         def collect(self):  # type: ignore[no-untyped-def]
             yield from families(others)
 
-    written = render([], openmetrics_format=openmetrics, others=[Others()])[1].decode()
+    written = Writer([Others()]).page([], openmetrics_format=openmetrics)[1].decode()
     assert lines(written) == lines(write(Others()).decode())  # type: ignore[no-untyped-call]
 
 
@@ -138,7 +138,7 @@ def test_a_column_is_written_like_its_samples() -> None:
     for names in (["a", "b"], ["a", "b"], ["b"], [], ["c", 'd"']):
         labels = tuple((name, "0") for name in names)
         column = Column(labels, tuple(range(len(labels))))
-        assert writer.page([(gauge, column)]) == render([(gauge, list(column))])
+        assert writer.page([(gauge, column)]) == Writer().page([(gauge, list(column))])
 
 
 def test_a_column_is_rewritten_if_a_value_has_changed() -> None:
@@ -151,7 +151,7 @@ def test_a_column_is_rewritten_if_a_value_has_changed() -> None:
         if place is not None:
             values[place] += 1  # the list of the last time
         column = Column(labels, values)
-        assert writer.page([(gauge, column)]) == render([(gauge, list(column))])
+        assert writer.page([(gauge, column)]) == Writer().page([(gauge, list(column))])
 
 
 def test_a_long_column_is_written_in_slices() -> None:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from prometheus_client.parser import text_string_to_metric_families as read_text
 
-from pegel.metrics.exposition import render
+from pegel.metrics.exposition import Writer
 from pegel_tools.exporter.collect import GroupLag, PartitionFacts, Snapshot
 from pegel_tools.exporter.readings import readings
 
 
 def _page(found: Snapshot) -> dict[tuple[str, ...], float]:
-    _, body = render(readings(found))
+    _, body = Writer().page(readings(found))
     return {
         (s.name, *(v for _, v in sorted(s.labels.items()))): s.value
         for family in read_text(body.decode())

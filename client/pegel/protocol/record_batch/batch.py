@@ -184,17 +184,6 @@ def iter_batches(buffer: Buffer, position: int = 0) -> Iterator[tuple[int, Batch
         position += size
 
 
-def whole_batches_size(buffer: Buffer, position: int = 0) -> int:
-    """Total size of the complete batches from ``position`` on; reads only their lengths."""
-    start, end = position, len(buffer)
-    while end - position >= HEADER_SIZE:
-        size = _LENGTH.unpack_from(buffer, position + _LENGTH_AT)[0] + LENGTH_OVERHEAD
-        if size < HEADER_SIZE or size > end - position:
-            break
-        position += size
-    return position - start
-
-
 def compute_crc(buffer: Buffer, position: int, size: int) -> int:
     """CRC-32C of a batch of ``size`` bytes at ``position`` (from the attributes to its end)."""
     return crc32c(memoryview(buffer)[position + CHECKSUM_FROM : position + size])

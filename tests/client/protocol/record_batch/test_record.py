@@ -131,7 +131,6 @@ def test_iteration_stops_at_a_torn_end() -> None:
     one, two = encode_batch([b"1"], timestamps=0), encode_batch([b"2", b"3"], timestamps=0)
     data = bytes(one + two + two[:-1])
     assert [(p, h.record_count) for p, h in b.iter_batches(data)] == [(0, 1), (len(one), 2)]
-    assert b.whole_batches_size(data) == len(one) + len(two)
 
 
 def _broken(mutate: str) -> bytearray:

@@ -26,7 +26,7 @@ from pegel_tools.addons.backups.format import (
     decode_moment,
     encode,
 )
-from pegel_tools.addons.backups.prune import unneeded
+from pegel_tools.addons.backups.prune import _Needs
 
 HOUR = 3_600_000
 
@@ -194,9 +194,9 @@ def test_only_unneeded_files_are_deleted() -> None:
         file(4, ("a", 1, 0, 20, 30)),  # of a backup that was interrupted
     ]
     kept = [moment(100, topic("a", 20, start=15), topic("b", 9, copy=5), last_file=3)]
-    assert [f.number for f in unneeded(kept, files)] == [1]
+    assert [f.number for f in files if not _Needs(kept).pieces_of(f)] == [1]
     kept = [moment(100, topic("a", 20, start=20), topic("b", 9, copy=5), last_file=3)]
-    assert [f.number for f in unneeded(kept, files)] == [1, 2]
+    assert [f.number for f in files if not _Needs(kept).pieces_of(f)] == [1, 2]
 
 
 def test_a_time_between_two_backups_lacks_what_either_could_not_read() -> None:

@@ -54,12 +54,6 @@ class _Needs:
         return all(coverage.has(key, *extent) for key, extent in self._extents.items())
 
 
-def unneeded(kept: Iterable[Moment], files: Iterable[DataFile]) -> Iterator[DataFile]:
-    """Data files without anything that one of these moments has, or the next one may continue."""
-    needs = _Needs(kept)
-    return (file for file in files if not needs.pieces_of(file))
-
-
 def prune(
     store: Store,
     before_ms: int,

@@ -16,7 +16,6 @@ from pegel_tools.cli.shared.times import show_seconds
 
 if TYPE_CHECKING:
     from pegel.admin.types import HeldBack, TransactionDescription
-    from pegel.client import AsyncClient
 
 
 @click.group(cls=Group)
@@ -197,15 +196,6 @@ async def hanging(
         raise PegelError(
             f"cannot tell whether a transaction hangs in {first}{more}: {unknown[first]}"
         )
-
-
-async def find_hanging(
-    client: AsyncClient, topics: tuple[str, ...], timeout: float
-) -> list[HeldBack]:
-    """In these topics, or in all."""
-    from pegel_tools.health.hanging import search
-
-    return (await search(client.admin, topics, timeout)).hanging
 
 
 def _row(t: TransactionDescription) -> list[object]:
