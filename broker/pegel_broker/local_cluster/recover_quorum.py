@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+from contextlib import closing
 from pathlib import Path
 from pwd import getpwuid
 from random import SystemRandom
@@ -11,7 +12,7 @@ from random import SystemRandom
 import click
 
 from pegel.runtime.clock import RealClock
-from pegel.runtime.disk import LockedError, RealDisk
+from pegel.runtime.disk import File, LockedError, RealDisk, RealFile
 from pegel.runtime.parsing import properties_file
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.local_cluster.directory_lock import NODE_LOCK
@@ -84,13 +85,16 @@ def recover(
         raise click.ClickException(
             f"node {node_id} is running (pid {error.holder}): stop it first"
         ) from None
-    try:
-        if restored and execute:
+
+    def log_on(chosen: RealDisk) -> closing[WriteAheadLog]:
+        if restored:
             # In a copy of a running node, this note may be newer than the log.
-            SyncedEnd(disk, str(folder)).remove()
-        log = WriteAheadLog(disk, str(folder), RaftOptions().segment_bytes)
-        found = log.recover()
-        end = log_end(found)
+            SyncedEnd(chosen, str(folder)).remove()
+        return closing(WriteAheadLog(chosen, str(folder), RaftOptions().segment_bytes))
+
+    try:
+        with log_on(_UnchangedDisk()) as log:
+            end = log_end(log.recover())
         if end is None:
             raise click.ClickException(
                 f"the metadata log in {folder} is empty: run this on a controller that has one"
@@ -110,14 +114,15 @@ def recover(
             )
         elif execute:
             extension = next((one.controller.metadata for one in ADDONS if one.controller), None)
-            recover_quorum(
-                log,
-                found,
-                node_id,
-                random=SystemRandom(),
-                wall_ms=RealClock().wall_ms(),
-                extension=extension,
-            )
+            with log_on(disk) as log:
+                recover_quorum(
+                    log,
+                    log.recover(),
+                    node_id,
+                    random=SystemRandom(),
+                    wall_ms=RealClock().wall_ms(),
+                    extension=extension,
+                )
             click.echo(
                 f"node {node_id} is the only voter now. Before you start it, stop every other "
                 "controller that still has a metadata log, and move its directory `raft` away. "
@@ -131,11 +136,40 @@ def recover(
                 "controllers is lost for good: metadata changes that only they had are lost. A "
                 "controller that does not answer may only be stopped or cut off"
             )
-        log.close()
     except (RaftError, OSError, ValueError) as error:
         raise click.ClickException(f"the metadata log cannot be used: {error}") from None
     finally:
         lock.close()
+
+
+class _UnchangedDisk(RealDisk):
+    """Discards what opening a metadata log writes, such as the repair of a torn tail."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._removed: set[str] = set()
+
+    def open(self, path: str, *, create: bool = False) -> File:
+        return _DiscardingFile(os.open(os.devnull, os.O_RDWR))
+
+    def write_file(self, path: str, data: bytes, *, mode: int = 0o644) -> None:
+        pass
+
+    def remove(self, path: str) -> None:
+        self._removed.add(path)
+
+    def exists(self, path: str) -> bool:
+        return path not in self._removed and super().exists(path)
+
+
+class _DiscardingFile(RealFile):
+    """The null device, which cannot be truncated or synced."""
+
+    def truncate(self, size: int) -> None:
+        pass
+
+    def sync(self) -> None:
+        pass
 
 
 def _refuse_if_led(
@@ -193,7 +227,7 @@ def _find_node(
 
 
 def _check_user(home: Path) -> None:
-    """Reading the log replaces its last file, which then belongs to whoever runs this."""
+    """The lock, and the files that a recovery replaces, would belong to whoever runs this."""
     owner = home.stat().st_uid if home.exists() else os.geteuid()
     if owner != os.geteuid():
         try:

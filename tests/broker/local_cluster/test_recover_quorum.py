@@ -67,4 +67,5 @@ def test_a_container_has_no_properties_file_and_names_its_data_directory(tmp_pat
     with closing(SyncedEnd(RealDisk(), str(tmp_path / "raft"))) as note:
         note.write(Position(99, 1))
     assert "copied from a running node" in run("--node-id", "3")
+    assert "--execute makes node 3 the only voter" in run("--node-id", "3", "--restored")
     assert "the only voter now" in run("--node-id", "3", "--restored", "--apply")
