@@ -23,7 +23,7 @@ TOOL_TARGETS := aged chaos check-monitoring clients compare-clients debezium exa
 .PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile) $(TOOL_TARGETS)
 
 # Pegel alone, which is enough to run it; with its C kernel, if there is a compiler.
-KERNEL := client/pegel/protocol/record_batch/kernel/kernel.c
+KERNEL := $(wildcard client/pegel/protocol/record_batch/kernel/*.c)
 $(INSTALLED): pyproject.toml $(KERNEL)
 	@$(PYTHON) -c 'import sys; sys.exit(0 if sys.version_info >= (3, 11) else "Pegel needs Python 3.11 or newer; run: make setup PYTHON=/path/to/python3.11")'
 	test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)

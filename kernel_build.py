@@ -11,7 +11,7 @@ import zlib
 from collections.abc import Sequence
 from pathlib import Path
 
-SOURCE = Path(__file__).parent / "client/pegel/protocol/record_batch/kernel/kernel.c"
+FOLDER = Path(__file__).parent / "client/pegel/protocol/record_batch/kernel"
 # The kernel uses Python's stable ABI. It is a top-level module, so that an editable installation
 # can keep it outside the checkout.
 FILE_NAME = "_pegel_kernel.abi3.so"
@@ -41,17 +41,19 @@ def compile_kernel(compiler: Sequence[str], folder: Path, flags: Sequence[str] =
         RuntimeError: the compiler has failed.
     """
     target = folder / FILE_NAME
+    sources = sorted(FOLDER.glob("*.c"))
+    checksum = zlib.crc32(b"".join(source.read_bytes() for source in sources))
     is_mac = sys.platform == "darwin"
     command = [
         *compiler,
         "-O2",
         "-fPIC",
         *(("-bundle", "-undefined", "dynamic_lookup") if is_mac else ("-shared",)),
-        f"-DSOURCE_CHECKSUM={zlib.crc32(SOURCE.read_bytes())}UL",
+        f"-DSOURCE_CHECKSUM={checksum}UL",
         *shlex.split(os.environ.get("CFLAGS", "")),
         *shlex.split(os.environ.get("ARCHFLAGS", "")),
         *flags,
-        str(SOURCE),
+        *map(str, sources),
         "-o",
         str(target),
     ]

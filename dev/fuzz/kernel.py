@@ -21,6 +21,7 @@ from tempfile import TemporaryDirectory
 from types import ModuleType
 from typing import Any
 
+from dev.fuzz import key_table
 from kernel_build import compile_kernel, find_compiler
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header, write_header
 from pegel.protocol.record_batch.kernel import UNLIMITED, reference
@@ -142,6 +143,7 @@ def outcome(function: Callable[..., Any], data: Any, *arguments: Any) -> tuple[A
 
 def compare(kernel: ModuleType, seed: int) -> None:
     """Raise AssertionError if the kernel and the reference differ for this seed."""
+    key_table.compare(kernel, seed)
     for name, (data, *arguments) in calls(seed):
         # Bytes are followed by a zero, so a sanitizer would miss a read just beyond their end.
         exact = (ctypes.c_char * len(data)).from_buffer_copy(data)

@@ -24,7 +24,7 @@ _ROUNDS = 50
 def _call_all(kernel: ModuleType, calls: list[tuple[str, tuple[Any, ...]]]) -> None:
     for name, arguments in calls:
         with suppress(IndexError, ValueError):
-            getattr(kernel, name)(*[[] if isinstance(one, list) else one for one in arguments])
+            getattr(kernel, name)(*[one[:] if isinstance(one, list) else one for one in arguments])
 
 
 def _counts(objects: list[object]) -> array[int]:

@@ -14,7 +14,7 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from dev.fuzz.kernel import calls
+from dev.fuzz import kernel, key_table
 
 _OLDEST_SUPPORTED = (3, 11)
 _SEEDS = 30
@@ -48,7 +48,8 @@ def check_references(checkout: Path, *, builder: Path, runner: Path) -> None:
     Raises:
         CalledProcessError: the build has failed, or the calls have changed a reference count.
     """
-    wanted = pickle.dumps([call for seed in range(_SEEDS) for call in calls(seed)])
+    calls = [c for seed in range(_SEEDS) for c in (*kernel.calls(seed), *key_table.calls(seed))]
+    wanted = pickle.dumps(calls)
     with TemporaryDirectory() as folder:
         subprocess.run([builder, "-B", "-c", _BUILD, folder], cwd=checkout, check=True)
         subprocess.run([runner, "-I", _COUNTER, folder], input=wanted, check=True)

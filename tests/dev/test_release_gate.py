@@ -12,7 +12,7 @@ from dev.release_gate import __main__ as command
 from dev.release_gate.checks import CHECKS, NotRunError
 from dev.release_gate.contents import changed_files, missing_files
 from dev.release_gate.stable_abi import check_references, find_pythons
-from kernel_build import SOURCE, find_compiler
+from kernel_build import FOLDER, find_compiler
 
 MODULE, DASHBOARD = "app/module.py", "app/dashboards/cluster.json"
 
@@ -96,9 +96,9 @@ def test_the_newest_python_builds_a_kernel_for_the_oldest():
 @pytest.mark.process
 @pytest.mark.usefixtures("compiler")
 def test_a_wrong_reference_count_is_noticed(tmp_path, capfd):
-    source, taken = tmp_path / SOURCE.relative_to(command.ROOT), "Py_NewRef(arguments[0])"
-    source.parent.mkdir(parents=True)
-    source.write_text(SOURCE.read_text().replace(taken, f"Py_NewRef({taken})"))
+    source = shutil.copytree(FOLDER, tmp_path / FOLDER.relative_to(command.ROOT)) / "kernel.c"
+    taken = "Py_NewRef(arguments[0])"
+    source.write_text(source.read_text().replace(taken, f"Py_NewRef({taken})"))
     shutil.copy(command.ROOT / "kernel_build.py", tmp_path)
     with pytest.raises(subprocess.CalledProcessError):
         check_references(tmp_path, builder=sys.executable, runner=sys.executable)

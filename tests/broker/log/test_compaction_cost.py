@@ -18,6 +18,7 @@ from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, config, drain, read_a
 from dev.support.memory_disk import MemoryFile
 from dev.support.tiers import quick_first
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel.protocol.record_batch.kernel import key_table_reference
 from pegel_broker.log import PartitionLog
 from pegel_broker.log.checkpoint_files import RECOVERY_POINT_FILE
 from pegel_broker.log.compaction import cleaner as cleaner_module
@@ -46,7 +47,9 @@ def cost(monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
 
     count(MemoryFile, "read", "read", lambda _, data: len(data))
     count(MemoryFile, "append", "written", lambda given, _: sum(map(len, given[0])))
-    count(KeyTable, "_slot_of", "look-ups", lambda *_: 1)
+    count(KeyTable, "get", "look-ups", lambda *_: 1)
+    for name in ("put_all", "are_latest"):
+        count(KeyTable, name, "look-ups", lambda given, _: len(given[0]))
     monkeypatch.setattr(rewriting, "CHUNK_BYTES", 2_000)
     monkeypatch.setattr(rewriting, "BURST_BYTES", 5_000)
     return counted
@@ -303,23 +306,36 @@ async def test_memory_is_held_only_during_a_pass(monkeypatch: pytest.MonkeyPatch
     assert [(size, memory()) for size, memory in mapped] == [(7_000, None)]
 
 
-@pytest.mark.parametrize("collides", [False, True])
+@pytest.mark.parametrize("collides", [False, pytest.param(True, marks=pytest.mark.interpreted)])
 @pytest.mark.parametrize("seed", quick_first(range(10), quick=3))
 def test_the_table_agrees_with_a_dict_until_it_is_full(
     seed: int, collides: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if collides:
-        monkeypatch.setattr(key_table, "hash", lambda _: 7, raising=False)
+        monkeypatch.setattr(key_table_reference, "hash", lambda _: 7, raising=False)
+        for name in ("put_keys", "find_key", "are_latest"):
+            monkeypatch.setattr(key_table, name, getattr(key_table_reference, name))
     r = random.Random(seed)
     # Some are prefixes of others, and some look like lengths or unused memory.
     keys = [bytes(r.choices(b"\0\2a", k=r.choice([0, 1, 2, 3, 5, 70]))) for _ in range(600)]
     table, expected = KeyTable(r.randrange(100, 3_000), 600, base_offset=2**40), {}
     for offset, key in enumerate(keys, 2**40):
         if table.has_room(1, len(key), offset):
-            table.put_all({key: offset})
+            table.put_all([key], [offset])
             expected[key] = offset
     assert 0 < len(table) == len(expected) < len(set(keys))
     assert [table.get(key) for key in keys] == [expected.get(key, -1) for key in keys]
+    offsets = [r.choice([0, expected.get(key, 9) - 1, expected.get(key, 9), 2**41]) for key in keys]
+    latest = [offset >= expected.get(key, -1) for key, offset in zip(keys, offsets, strict=True)]
+    assert list(table.are_latest(keys, offsets)) == latest
+
+
+def test_a_table_takes_more_keys_than_it_hands_to_the_kernel_at_once() -> None:
+    keys = [b"%d" % (number % 2_500) for number in range(3_000)]
+    table = KeyTable(1 << 16, len(keys), base_offset=0)
+    table.put_all(keys, list(range(3_000)))
+    assert len(table) == 2_500
+    assert [table.get(key) for key in keys[500:]] == list(range(500, 3_000))
 
 
 def test_what_fits_into_a_table() -> None:

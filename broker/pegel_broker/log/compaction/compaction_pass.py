@@ -117,10 +117,17 @@ class CompactionPass:
             raise GivenUpError
 
     def _reader(
-        self, segment: Segment, from_offset: int = 0, end: int | None = None
+        self,
+        segment: Segment,
+        from_offset: int = 0,
+        end: int | None = None,
+        *,
+        lists_producers: bool = False,
     ) -> SegmentReader:
         next_base = self._next_bases[segment.base_offset]
-        return SegmentReader(self._disk, segment, next_base, from_offset, end)
+        return SegmentReader(
+            self._disk, segment, next_base, from_offset, end, lists_producers=lists_producers
+        )
 
     async def _read_keys(self) -> None:
         keys = self._keys
@@ -171,7 +178,7 @@ class CompactionPass:
     async def _filter_into(self, writer: SegmentWriter, segment: Segment, *, is_last: bool) -> None:
         """Write what remains of the segment. Open the writer only once a batch has changed."""
         rules = self._rules()
-        with closing(self._reader(segment)) as reader:
+        with closing(self._reader(segment, lists_producers=True)) as reader:
             while (chunk := await self._step(reader.next_chunk)) is not None:
                 self._check()
                 if not writer.is_open and read_header(chunk).base_offset >= self._keys.end_offset:

@@ -154,12 +154,12 @@ class KeyMap:
             if self._last is not None and has_room:
                 plain = list_keys(chunk, batch.position, len(chunk), UNLIMITED, _LISTED_MAX)
                 if plain is not None:
-                    found = dict(zip(plain.keys, plain.offsets, strict=True))
-                    if has_room := self._put(found, batch.base_offset, plain.next_offset):
+                    has_room = self._put(plain.keys, plain.offsets, batch, plain.next_offset)
+                    if has_room:
                         position, self.end_offset = plain.ends[-1], plain.next_offset
                         continue
             found = self._keys_of(batch)
-            if found and not self._put(found, batch.base_offset, batch.next_offset):
+            if found and not self._put(list(found), list(found.values()), batch, batch.next_offset):
                 return False
             self.end_offset = batch.next_offset
         return True
@@ -173,14 +173,17 @@ class KeyMap:
         except CorruptBatchError:
             return {}  # A batch with invalid records is kept whole; see ``_compact_batch``.
 
-    def _put(self, found: dict[bytes, int], base_offset: int, next_offset: int) -> bool:
-        count, key_bytes = len(found), sum(map(len, found))
+    def _put(
+        self, keys: list[bytes], offsets: list[int], first: BatchCursor, next_offset: int
+    ) -> bool:
+        """Add the keys of the batches from ``first`` up to ``next_offset``, if all of them fit."""
+        count, key_bytes = len(keys), sum(map(len, keys))
         if self._last is None:
             size = max(self._table_bytes, KeyTable.size_for(count, key_bytes))
-            self._last = KeyTable(size, max(self._records_max, count), base_offset)
+            self._last = KeyTable(size, max(self._records_max, count), first.base_offset)
         if not self._last.has_room(count, key_bytes, next_offset - 1):
             return False
-        self._last.put_all(found)
+        self._last.put_all(keys, offsets)
         return True
 
     def skip_to(self, offset: int) -> None:
@@ -191,10 +194,10 @@ class KeyMap:
         """Return a filter that keeps each record unless a later record has the same key."""
         return survivors(self._last, keep_tombstones=keep_tombstones)
 
-    def are_latest(self, records: Keys) -> list[bool]:
-        """Say for each record whether no later record has the same key."""
+    def are_latest(self, records: Keys) -> bytes:
+        """Return a byte for each record: 0 if a later record has the same key, and else 1."""
         if self._last is None:
-            return [True] * len(records.keys)
+            return b"\1" * len(records.keys)
         return self._last.are_latest(records.keys, records.offsets)
 
     def release(self) -> None:
@@ -272,7 +275,7 @@ def compact(chunk: Buffer, keys: KeyMap, rules: Rules, *, ends_segment: bool) ->
         if plain is not None:
             latest = keys.are_latest(plain)
             kept += _remains(memoryview(chunk), position, plain, latest)
-            changed |= not all(latest)
+            changed |= 0 in latest
             position = plain.ends[-1]
             continue
         stays = (ends_segment and batch.end == len(chunk)) or _is_needed(batch, rules)
@@ -293,26 +296,31 @@ def compact(chunk: Buffer, keys: KeyMap, rules: Rules, *, ends_segment: bool) ->
     return Compacted(kept, changed)
 
 
-def _remains(chunk: memoryview, start: int, plain: Keys, latest: list[bool]) -> list[Buffer]:
+def _remains(chunk: memoryview, start: int, plain: Keys, latest: bytes) -> list[Buffer]:
     """Return the plain batches from ``start`` on, with only the records that are ``latest``."""
+    # By the number of a batch: where the batch begins, and the number of its first record.
+    starts, firsts = [start, *plain.ends], [0, *plain.counts]
     pieces: list[Buffer] = []
-    unchanged_from, first = start, 0
-    for end, count in zip(plain.ends, plain.counts, strict=True):
-        of_batch = latest[first:count]
-        if False in of_batch:
-            if unchanged_from < start:
-                pieces.append(chunk[unchanged_from:start])
-            unchanged_from = end
-            if True in of_batch:
-                offsets = set(compress(plain.offsets[first:count], of_batch))
-                left = retain_records(
-                    chunk, start, read_header(chunk, start), partial(_keep_offsets, offsets)
-                )
-                assert left is not None
-                pieces.append(left)
-        start, first = end, count
-    if unchanged_from < start:
-        pieces.append(chunk[unchanged_from:start])
+    unchanged_from = 0
+    while (removed := latest.find(0, firsts[unchanged_from])) >= 0:
+        changed = bisect_right(firsts, removed) - 1
+        if unchanged_from < changed:
+            pieces.append(chunk[starts[unchanged_from] : starts[changed]])
+        survivor = latest.find(1, firsts[changed])
+        if survivor < 0:
+            return pieces
+        # The batches before the next survivor's batch lose all their records.
+        unchanged_from = bisect_right(firsts, survivor) - 1
+        if unchanged_from == changed:
+            records = slice(firsts[changed], firsts[changed + 1])
+            keep = partial(_keep_offsets, set(compress(plain.offsets[records], latest[records])))
+            at = starts[changed]
+            left = retain_records(chunk, at, read_header(chunk, at), keep)
+            assert left is not None
+            pieces.append(left)
+            unchanged_from += 1
+    if unchanged_from < len(plain.ends):
+        pieces.append(chunk[starts[unchanged_from] : starts[-1]])
     return pieces
 
 

@@ -4,35 +4,28 @@ A ``dict`` takes about 180 bytes for a short key; this table takes the key's len
 bytes. Keys are stored and compared whole. Apache Kafka stores their MD5 digests, so it removes a
 record if another key has the same digest; here, equal hashes only cost time.
 
-Compaction uses the table for every record, so this is one of the modules that mypyc compiles.
+This module owns the table's memory, and decides what fits. The kernel reads and writes the table,
+and its ``key_table_reference.py`` describes the layout.
 """
 
 from __future__ import annotations
 
 import mmap
 from contextlib import suppress
-from struct import Struct
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from pegel.protocol.mypyc_support import let_other_threads_run
+from pegel.protocol.record_batch.kernel import are_latest, find_key, put_keys
 from pegel.protocol.record_batch.retain import Keep
-from pegel.protocol.record_batch.varint import VARINTS
-
-if TYPE_CHECKING:
-    # In plain Python an ``i64`` is an ``int``. In compiled code it is a machine word.
-    from mypy_extensions import i64
 
 # The table stores byte positions and relative offsets in 32 bits.
 BYTES_MAX: Final = 0xFFFFFFFF
 OFFSET_DELTA_MAX: Final = 0xFFFFFFFF
-_OFFSET: Final = Struct("I")
-_pack_offset: Final = _OFFSET.pack
-_unpack_offset: Final = _OFFSET.unpack_from
 _SLOT_BYTES: Final = 4
 _OFFSET_BYTES: Final = 4
 # When the table checks whether keys fit, it allows this many bytes for the length of each key.
 _LENGTH_BYTES_MAX: Final = 5
-_KEYS_BETWEEN_PAUSES: Final = 512
+_KEYS_BETWEEN_PAUSES: Final = 1024
 # With this many slots or more, a TLB miss takes longer than the rest of a look-up. The table then
 # asks Linux for huge pages, which avoid most TLB misses.
 _MANY_SLOTS: Final = 1 << 18
@@ -40,14 +33,10 @@ _HUGE_PAGES: Final[int] = getattr(mmap, "MADV_HUGEPAGE", 0)
 
 
 class KeyTable:
-    """A hash table with open addressing. A slot holds an entry's position, or 0 if it is free.
+    """A hash table with open addressing, for offsets from ``base_offset`` on.
 
-    The position does not need all bits of a slot, and the spare bits hold a part of the key's hash.
-    So a search rarely has to read the entries of other keys, each of which would be a cache miss.
-
-    An entry consists of an offset (relative to ``base_offset``), the length of the key, and the
-    key. The table's memory comes from ``mmap``, so only the pages in use take up RAM. Those pages
-    are returned to the system when the table is freed.
+    The table's memory comes from ``mmap``, so only the pages in use take up RAM. Those pages are
+    returned to the system when the table is freed.
 
     Args:
         size: the maximum number of bytes to use. It must be at least ``size_for(0, 0)``.
@@ -58,7 +47,7 @@ class KeyTable:
         OSError: there is not enough memory.
     """
 
-    __slots__ = ("_base_offset", "_count", "_end", "_mask", "_memory", "_position_mask", "_slots")
+    __slots__ = ("_base_offset", "_count", "_end", "_memory", "_slots")
 
     def __init__(self, size: int, keys_max: int, base_offset: int) -> None:
         size = min(size, BYTES_MAX)
@@ -71,8 +60,6 @@ class KeyTable:
             with suppress(OSError):  # the kernel may have been built without huge pages
                 self._memory.madvise(_HUGE_PAGES)
         self._slots = memoryview(self._memory)[: slots * _SLOT_BYTES].cast("I")
-        self._mask = slots - 1
-        self._position_mask = (1 << size.bit_length()) - 1
         self._count = 0
         # The position at which the entries end. The entries are stored after the slots.
         self._end = slots * _SLOT_BYTES
@@ -94,61 +81,24 @@ class KeyTable:
             and last_offset - self._base_offset <= OFFSET_DELTA_MAX
         )
 
-    def put_all(self, offsets: dict[bytes, int]) -> None:
-        """Add the keys, or change their offsets. The caller has checked ``has_room``."""
-        slots, memory, until_pause = self._slots, self._memory, _KEYS_BETWEEN_PAUSES
-        for key, offset in offsets.items():
-            name = VARINTS[len(key)] + key
-            packed: bytes = _pack_offset(offset - self._base_offset)
-            slot, tag, at = self._slot_of(name)
-            if at:
-                memory[at - _OFFSET_BYTES : at] = packed
-            else:
-                start = self._end
-                slots[slot] = tag + start + _OFFSET_BYTES
-                self._end = start + _OFFSET_BYTES + len(name)
-                memory[start : self._end] = packed + name
-                self._count += 1
-            until_pause -= 1
-            if not until_pause:
-                until_pause = _KEYS_BETWEEN_PAUSES
-                let_other_threads_run()
+    def put_all(self, keys: list[bytes], offsets: list[int]) -> None:
+        """Add the keys in order, or change their offsets. The caller has checked ``has_room``."""
+        for first in range(0, len(keys), _KEYS_BETWEEN_PAUSES):
+            some = slice(first, first + _KEYS_BETWEEN_PAUSES)
+            self._end, added = put_keys(
+                self._memory, self._slots, keys[some], offsets[some], self._base_offset, self._end
+            )
+            self._count += added
+            let_other_threads_run()
 
     def get(self, key: bytes) -> int:
         """The offset of the key; -1 if it is not there."""
-        _, _, at = self._slot_of(VARINTS[len(key)] + key)
-        if not at:
-            return -1
-        delta: int = _unpack_offset(self._memory, at - _OFFSET_BYTES)[0]
-        return self._base_offset + delta
+        delta = find_key(self._memory, self._slots, key)
+        return -1 if delta < 0 else self._base_offset + delta
 
-    def are_latest(self, keys: list[bytes], offsets: list[int]) -> list[bool]:
-        """Say for each key whether the table has no later offset than the one given."""
-        return [offset >= self.get(key) for key, offset in zip(keys, offsets, strict=True)]
-
-    def _slot_of(self, name: bytes) -> tuple[int, int, int]:
-        """Find the slot for ``name``, which consists of a key's length followed by the key.
-
-        Returns the number of the slot that has the key, or of the free slot where the key belongs.
-        Also returns the bits of the key's hash that a slot stores, and the position of the key's
-        entry (0 if there is none).
-
-        Python seeds its hash at random, so clients cannot choose keys that collide. Only the choice
-        of slot depends on the seed. In every run, the same keys fit, and lookups give the same
-        results.
-        """
-        slots, mask, position_mask = self._slots, self._mask, self._position_mask
-        hashed: i64 = hash(name)
-        slot: i64 = hashed & mask
-        tag: i64 = (hashed >> 32) & (BYTES_MAX - position_mask)
-        stride: i64 = 0
-        while True:
-            content: i64 = slots[slot]
-            at = content & position_mask
-            if not at or (content - at == tag and self._memory[at : at + len(name)] == name):
-                return slot, tag, at
-            stride += 1
-            slot = (slot + stride) & mask
+    def are_latest(self, keys: list[bytes], offsets: list[int]) -> bytes:
+        """Return a byte for each key: 0 if the table has a later offset, and else 1."""
+        return are_latest(self._memory, self._slots, keys, offsets, self._base_offset)
 
 
 def survivors(table: KeyTable | None, *, keep_tombstones: bool) -> Keep:

@@ -54,7 +54,8 @@ class SegmentReader:
     """Reads a segment in chunks of whole, intact batches, from the one with a given offset on.
 
     Reading stops at byte ``end``, where a batch must begin. The default is the end of the segment.
-    ``next_base`` is the base offset of the following segment.
+    ``next_base`` is the base offset of the following segment. ``producer_ids`` is complete only
+    with ``lists_producers``, which takes time for each batch.
     """
 
     def __init__(
@@ -64,6 +65,8 @@ class SegmentReader:
         next_base: int,
         from_offset: int = 0,
         end: int | None = None,
+        *,
+        lists_producers: bool = False,
     ) -> None:
         self.path = segment.path()
         self._disk = disk
@@ -72,6 +75,7 @@ class SegmentReader:
         self._next_offset = segment.base_offset
         self._from_offset = from_offset
         self._end = segment.size if end is None else end
+        self._options = CHECKSUMS | GAPS | (DETAILS if lists_producers else 0)
         self._position = 0
         self.chunk_position = 0  # the position of the most recently read chunk
         self.producer_ids: set[int] = set()  # the producers of that chunk's batches
@@ -119,7 +123,7 @@ class SegmentReader:
                     f"offsets {batch.base_offset} to {batch.last_offset} are not within "
                     f"{self._next_offset} to {self._next_base - 1}",
                 )
-            run = batch.scan(len(chunk), CHECKSUMS | DETAILS | GAPS, self._next_base)
+            run = batch.scan(len(chunk), self._options, self._next_base)
             if run is None and batch.checksum() != batch.crc:
                 raise CorruptLogError(
                     self.path,

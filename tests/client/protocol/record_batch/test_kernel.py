@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib.util
+import shutil
 import sys
 from collections import Counter
 
@@ -112,11 +113,13 @@ def test_a_series_ends_with_its_epoch_or_when_timestamps_fall(either):
 
 
 @needs_compiler
-def test_a_kernel_from_another_source_is_not_used(monkeypatch, tmp_path):
+@pytest.mark.parametrize("name", ["kernel.c", "key_table.c"])
+def test_a_kernel_from_another_source_is_not_used(name, monkeypatch, tmp_path):
     monkeypatch.delenv("PEGEL_KERNEL", raising=False)
     assert kernel._load() is not reference, "run `make install`"
-    edited = tmp_path / "kernel.c"
-    edited.write_bytes(kernel._SOURCE.read_bytes() + b"\n")
-    monkeypatch.setattr(kernel, "_SOURCE", edited)
+    edited = shutil.copytree(kernel._FOLDER, tmp_path / "kernel") / name
+    monkeypatch.setattr(kernel, "_FOLDER", edited.parent)
+    assert kernel._load() is not reference
+    edited.write_bytes(edited.read_bytes() + b"\n")
     with pytest.warns(UserWarning, match="has changed since it was compiled.*make install"):
         assert kernel._load() is reference

@@ -2,6 +2,7 @@
 
 ``reference.py`` defines what each function does, and ``kernel.c`` does the same much faster. The
 kernel only reports what bytes say. What follows from that is decided by its callers.
+``key_table_reference.py`` and ``key_table.c`` are such a pair for compaction's table of keys.
 """
 
 from __future__ import annotations
@@ -34,12 +35,15 @@ __all__ = [
     "Keys",
     "Run",
     "WalkedRecord",
+    "are_latest",
+    "find_key",
     "list_keys",
+    "put_keys",
     "scan",
     "walk",
 ]
 
-_SOURCE = Path(__file__).with_name("kernel.c")
+_FOLDER = Path(__file__).parent
 
 
 def _load() -> ModuleType:
@@ -54,8 +58,9 @@ def _load() -> ModuleType:
         return _without_kernel(f"its C kernel cannot be loaded ({error})")
     # An editable installation keeps its kernel when the checkout changes. Tools that bundle a
     # program may leave the source out.
-    if _SOURCE.exists() and zlib.crc32(_SOURCE.read_bytes()) != compiled.SOURCE_CHECKSUM:
-        return _without_kernel(f"{_SOURCE} has changed since it was compiled")
+    source = b"".join(path.read_bytes() for path in sorted(_FOLDER.glob("*.c")))
+    if source and zlib.crc32(source) != compiled.SOURCE_CHECKSUM:
+        return _without_kernel(f"the C code in {_FOLDER} has changed since it was compiled")
     return compiled
 
 
@@ -72,3 +77,12 @@ if TYPE_CHECKING:
     from pegel.protocol.record_batch.kernel.reference import list_keys, scan, walk
 else:
     list_keys, scan, walk = _loaded.list_keys, _loaded.scan, _loaded.walk
+
+if TYPE_CHECKING or not HAS_KERNEL:
+    from pegel.protocol.record_batch.kernel.key_table_reference import (
+        are_latest,
+        find_key,
+        put_keys,
+    )
+else:
+    are_latest, find_key, put_keys = _loaded.are_latest, _loaded.find_key, _loaded.put_keys
