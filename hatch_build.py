@@ -62,7 +62,6 @@ _OF_BROKER = (
     "handlers/produce",
     "handlers/produce_response",
     "handlers/request",
-    "log/compaction/key_table",
     "log/copied_batches",
     "log/directory/disk_reserve",
     "log/directory/log_directory",

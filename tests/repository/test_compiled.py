@@ -29,10 +29,9 @@ from pegel.protocol.record_batch import encode, records as decoder, retain, seri
 from pegel.sync import open_chunks
 from pegel.testing import LocalCluster
 from pegel_broker.log import partition_log
-from pegel_broker.log.compaction import key_table
 
 of_clients = batch, cursor, decoder, encode, open_chunks, reservations, sender, series
-for module in (*of_clients, key_table, partition_log, retain):
+for module in (*of_clients, partition_log, retain):
     assert not module.__file__.endswith(".py"), module
 values = [b"x" * (i % 300) for i in range(3000)]
 headers = [[("name", b"%d" % i)] if i % 7 == 0 else [] for i in range(3000)]

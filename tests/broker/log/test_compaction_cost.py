@@ -35,7 +35,7 @@ def cost(monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
     """Bytes that are read and appended, and look-ups of keys. Chunks are small."""
     counted: Counter[str] = Counter()
 
-    def count(owner: type, name: str, as_what: str, amount: Any) -> None:
+    def count(owner: Any, name: str, as_what: str, amount: Any) -> None:
         real = getattr(owner, name)
 
         def call(self: object, *arguments: Any) -> Any:
@@ -47,7 +47,7 @@ def cost(monkeypatch: pytest.MonkeyPatch) -> Counter[str]:
 
     count(MemoryFile, "read", "read", lambda _, data: len(data))
     count(MemoryFile, "append", "written", lambda given, _: sum(map(len, given[0])))
-    count(KeyTable, "get", "look-ups", lambda *_: 1)
+    count(key_table, "find_key", "look-ups", lambda *_: 1)
     for name in ("put_all", "are_latest"):
         count(KeyTable, name, "look-ups", lambda given, _: len(given[0]))
     monkeypatch.setattr(rewriting, "CHUNK_BYTES", 2_000)
@@ -306,7 +306,7 @@ async def test_memory_is_held_only_during_a_pass(monkeypatch: pytest.MonkeyPatch
     assert [(size, memory()) for size, memory in mapped] == [(7_000, None)]
 
 
-@pytest.mark.parametrize("collides", [False, pytest.param(True, marks=pytest.mark.interpreted)])
+@pytest.mark.parametrize("collides", [False, True])
 @pytest.mark.parametrize("seed", quick_first(range(10), quick=3))
 def test_the_table_agrees_with_a_dict_until_it_is_full(
     seed: int, collides: bool, monkeypatch: pytest.MonkeyPatch
@@ -324,10 +324,12 @@ def test_the_table_agrees_with_a_dict_until_it_is_full(
             table.put_all([key], [offset])
             expected[key] = offset
     assert 0 < len(table) == len(expected) < len(set(keys))
-    assert [table.get(key) for key in keys] == [expected.get(key, -1) for key in keys]
-    offsets = [r.choice([0, expected.get(key, 9) - 1, expected.get(key, 9), 2**41]) for key in keys]
-    latest = [offset >= expected.get(key, -1) for key, offset in zip(keys, offsets, strict=True)]
-    assert list(table.are_latest(keys, offsets)) == latest
+    keep = table.survivors(keep_tombstones=True)
+    for shift in -(2**40), -1, 0, 2**32:
+        offsets = [expected.get(key, 2**40) + shift for key in keys]
+        latest = [shift >= 0 or key not in expected for key in keys]
+        assert list(table.are_latest(keys, offsets)) == latest
+        assert list(map(keep, offsets, keys, itertools.repeat(False))) == latest
 
 
 def test_a_table_takes_more_keys_than_it_hands_to_the_kernel_at_once() -> None:
@@ -335,7 +337,7 @@ def test_a_table_takes_more_keys_than_it_hands_to_the_kernel_at_once() -> None:
     table = KeyTable(1 << 16, len(keys), base_offset=0)
     table.put_all(keys, list(range(3_000)))
     assert len(table) == 2_500
-    assert [table.get(key) for key in keys[500:]] == list(range(500, 3_000))
+    assert table.are_latest(keys, list(range(3_000))) == b"\0" * 500 + b"\1" * 2_500
 
 
 def test_what_fits_into_a_table() -> None:

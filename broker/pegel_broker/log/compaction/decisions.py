@@ -24,11 +24,16 @@ from itertools import compress
 from types import MappingProxyType
 from typing import NamedTuple
 
-from pegel.protocol.record_batch.batch import read_header
+from pegel.protocol.record_batch.batch import (
+    CONTROL,
+    HAS_DELETE_HORIZON,
+    TRANSACTIONAL,
+    read_header,
+)
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
 from pegel.protocol.record_batch.kernel import UNLIMITED, Keys, list_keys
 from pegel.protocol.record_batch.retain import Keep, keyed_records, retain_records
-from pegel_broker.log.compaction.key_table import KeyTable, survivors
+from pegel_broker.log.compaction.key_table import KeyTable
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.producers.aborted_transactions import decode_entries
 from pegel_broker.log.segments.batch_cursor import BatchCursor
@@ -41,6 +46,9 @@ MERGED_MAX = 100
 # The kernel lists the keys of at most this many records at a time. A batch with more is decoded by
 # itself, like any batch that is not plain (see ``list_keys``).
 _LISTED_MAX = 1024
+_CODEC_MASK = 0x07
+# A batch with one of these attributes is not plain, so it is not worth a call of the kernel.
+_NOT_PLAIN = _CODEC_MASK | TRANSACTIONAL | CONTROL | HAS_DELETE_HORIZON
 _LATEST_MS = 2**63 - 1
 
 
@@ -151,7 +159,7 @@ class KeyMap:
                 continue  # An earlier pass has already handled this batch.
             # The first batch decides the size of the table, and near the end of the table's memory,
             # each batch is tried by itself.
-            if self._last is not None and has_room:
+            if self._last is not None and has_room and not batch.attributes & _NOT_PLAIN:
                 plain = list_keys(chunk, batch.position, len(chunk), UNLIMITED, _LISTED_MAX)
                 if plain is not None:
                     has_room = self._put(plain.keys, plain.offsets, batch, plain.next_offset)
@@ -192,7 +200,9 @@ class KeyMap:
 
     def survivors(self, *, keep_tombstones: bool) -> Keep:
         """Return a filter that keeps each record unless a later record has the same key."""
-        return survivors(self._last, keep_tombstones=keep_tombstones)
+        if self._last is None:
+            return _keep_keyed if keep_tombstones else _keep_values
+        return self._last.survivors(keep_tombstones=keep_tombstones)
 
     def are_latest(self, records: Keys) -> bytes:
         """Return a byte for each record: 0 if a later record has the same key, and else 1."""
@@ -270,8 +280,10 @@ def compact(chunk: Buffer, keys: KeyMap, rules: Rules, *, ends_segment: bool) ->
         if batch.last_offset >= keys.end_offset:
             kept.append(batch.between(position, len(chunk)))
             break
-        limit = limits[bisect_left(limits, batch.base_offset)]
-        plain = list_keys(chunk, position, stop, limit, _LISTED_MAX)
+        plain = None
+        if not batch.attributes & _NOT_PLAIN:
+            limit = limits[bisect_left(limits, batch.base_offset)]
+            plain = list_keys(chunk, position, stop, limit, _LISTED_MAX)
         if plain is not None:
             latest = keys.are_latest(plain)
             kept += _remains(memoryview(chunk), position, plain, latest)
@@ -378,6 +390,14 @@ def _keep_none(_offset: int, _key: bytes | None, _is_tombstone: bool) -> bool:
 
 def _keep_offsets(offsets: set[int], offset: int, _key: bytes | None, _is_tombstone: bool) -> bool:
     return offset in offsets
+
+
+def _keep_keyed(_offset: int, key: bytes | None, _is_tombstone: bool) -> bool:
+    return key is not None
+
+
+def _keep_values(_offset: int, key: bytes | None, is_tombstone: bool) -> bool:
+    return key is not None and not is_tombstone
 
 
 def _keep_all(_offset: int, _key: bytes | None, _is_tombstone: bool) -> bool:

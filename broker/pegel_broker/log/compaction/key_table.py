@@ -14,7 +14,6 @@ import mmap
 from contextlib import suppress
 from typing import Final
 
-from pegel.protocol.mypyc_support import let_other_threads_run
 from pegel.protocol.record_batch.kernel import are_latest, find_key, put_keys
 from pegel.protocol.record_batch.retain import Keep
 
@@ -25,7 +24,8 @@ _SLOT_BYTES: Final = 4
 _OFFSET_BYTES: Final = 4
 # When the table checks whether keys fit, it allows this many bytes for the length of each key.
 _LENGTH_BYTES_MAX: Final = 5
-_KEYS_BETWEEN_PAUSES: Final = 1024
+# No other thread runs during a call of the kernel, so each call gets at most this many keys.
+_KEYS_AT_ONCE: Final = 1024
 # With this many slots or more, a TLB miss takes longer than the rest of a look-up. The table then
 # asks Linux for huge pages, which avoid most TLB misses.
 _MANY_SLOTS: Final = 1 << 18
@@ -83,36 +83,31 @@ class KeyTable:
 
     def put_all(self, keys: list[bytes], offsets: list[int]) -> None:
         """Add the keys in order, or change their offsets. The caller has checked ``has_room``."""
-        for first in range(0, len(keys), _KEYS_BETWEEN_PAUSES):
-            some = slice(first, first + _KEYS_BETWEEN_PAUSES)
+        for first in range(0, len(keys), _KEYS_AT_ONCE):
+            some = slice(first, first + _KEYS_AT_ONCE)
             self._end, added = put_keys(
                 self._memory, self._slots, keys[some], offsets[some], self._base_offset, self._end
             )
             self._count += added
-            let_other_threads_run()
-
-    def get(self, key: bytes) -> int:
-        """The offset of the key; -1 if it is not there."""
-        delta = find_key(self._memory, self._slots, key)
-        return -1 if delta < 0 else self._base_offset + delta
 
     def are_latest(self, keys: list[bytes], offsets: list[int]) -> bytes:
         """Return a byte for each key: 0 if the table has a later offset, and else 1."""
         return are_latest(self._memory, self._slots, keys, offsets, self._base_offset)
 
+    def survivors(self, *, keep_tombstones: bool) -> Keep:
+        """Return a filter for ``retain_records`` that keeps only the newest record of each key.
 
-def survivors(table: KeyTable | None, *, keep_tombstones: bool) -> Keep:
-    """Return a filter for ``retain_records`` that keeps only the newest record of each key.
+        A record is dropped if it has no key, or if the table has its key at a later offset.
+        """
+        memory, slots, base_offset = self._memory, self._slots, self._base_offset
 
-    A record is dropped if it has no key, or if ``table`` has its key at a later offset.
-    """
+        def keep(offset: int, key: bytes | None, is_tombstone: bool) -> bool:
+            if key is None or (is_tombstone and not keep_tombstones):
+                return False
+            delta = find_key(memory, slots, key)
+            return delta < 0 or offset >= base_offset + delta
 
-    def keep(offset: int, key: bytes | None, is_tombstone: bool) -> bool:
-        if key is None or (is_tombstone and not keep_tombstones):
-            return False
-        return table is None or offset >= table.get(key)
-
-    return keep
+        return keep
 
 
 def _slots_for(count: int) -> int:

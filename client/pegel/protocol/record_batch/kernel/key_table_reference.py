@@ -23,7 +23,8 @@ from typing import Final
 from pegel.protocol.record_batch.varint import VARINTS
 
 _UINT32_MAX: Final = 0xFFFFFFFF
-_DELTA: Final = Struct("I")
+_pack_delta: Final = Struct("I").pack
+_unpack_delta: Final = Struct("I").unpack_from
 _DELTA_BYTES: Final = 4
 
 
@@ -47,9 +48,9 @@ def put_keys(
     if offsets and not base_offset <= min(offsets) <= max(offsets) <= base_offset + _UINT32_MAX:
         raise ValueError("an offset does not fit into the table")
     size, added = len(entries), 0
-    position_mask = _position_mask(entries)
+    position_mask = (1 << len(entries).bit_length()) - 1
     for key, offset in dict(zip(keys, offsets, strict=True)).items():
-        delta = _DELTA.pack(offset - base_offset)
+        delta = _pack_delta(offset - base_offset)
         slot, tag, at = _search(entries, slots, position_mask, key)
         if at:
             entries[at - _DELTA_BYTES : at] = delta
@@ -70,8 +71,8 @@ def find_key(entries: mmap, slots: memoryview, key: bytes, /) -> int:
     Raises:
         ValueError: the table has no free slot.
     """
-    _, _, at = _search(entries, slots, _position_mask(entries), key)
-    return _DELTA.unpack_from(entries, at - _DELTA_BYTES)[0] if at else -1
+    _, _, at = _search(entries, slots, (1 << len(entries).bit_length()) - 1, key)
+    return _unpack_delta(entries, at - _DELTA_BYTES)[0] if at else -1
 
 
 def are_latest(
@@ -82,18 +83,14 @@ def are_latest(
     Raises:
         ValueError: the table has no free slot.
     """
-    position_mask = _position_mask(entries)
+    position_mask = (1 << len(entries).bit_length()) - 1
     latest = bytearray()
     for key, offset in zip(keys, offsets, strict=True):
         _, _, at = _search(entries, slots, position_mask, key)
         latest.append(
-            not at or offset >= base_offset + _DELTA.unpack_from(entries, at - _DELTA_BYTES)[0]
+            not at or offset >= base_offset + _unpack_delta(entries, at - _DELTA_BYTES)[0]
         )
     return bytes(latest)
-
-
-def _position_mask(entries: mmap) -> int:
-    return (1 << len(entries).bit_length()) - 1
 
 
 def _search(
@@ -102,7 +99,7 @@ def _search(
     """Find the slot that has the key, or the free slot where the key belongs.
 
     Returns the number of that slot, the bits of the key's hash that a slot stores, and the position
-    in the slot (0 if the slot is free).
+    in the slot (0 if the slot is free). ``position_mask`` has the bits that positions need.
     """
     hashed, mask = hash(key), len(slots) - 1
     slot, tag = hashed & mask, (hashed >> 32) & (_UINT32_MAX - position_mask)
