@@ -49,8 +49,10 @@ COMMANDS = ["topics list", "exporter --listen {listen}", "registry --open --list
 MIRRORS = [
     "a={broker} b={broker} --from-tls --to-tls",
     "a={broker} b={broker} --from-tls-ca {ca} --to-tls-ca {ca}",
-    "a={broker} b={broker} --from-command-config bare.properties "
-    + "--to-command-config java.properties",
+    (
+        "a={broker} b={broker} --from-command-config bare.properties "
+        "--to-command-config java.properties"
+    ),
     "--routes routes.toml",
 ]
 
