@@ -136,6 +136,22 @@ async def test_the_write_queue_never_waits_for_a_flush():
     assert harness.disk.flushes == before
 
 
+async def test_a_sync_of_an_old_and_a_new_segment_makes_the_new_name_durable():
+    harness, _, synced, _ = await two_logs()
+    harness.queues.hold(*QUEUES, "log-background")
+    for _ in range(2):  # The second append waits for the next sync.
+        synced.append_as_leader(batch(), 0, NOW)
+        await drain()
+    synced.roll(NOW)
+    synced.append_as_leader(batch(), 0, NOW)
+    await drain()
+    harness.queues.release(*QUEUES)
+    await drain()
+    assert synced.stored_offset == 4
+    harness.lose_power()
+    assert (await harness.manager(page_cache_lost=True)).get("t", 0).log_end_offset == 4
+
+
 async def test_records_that_a_killed_process_had_only_written_are_synced():
     harness, _, synced, _ = await two_logs()
     harness.queues.hold(*QUEUES)

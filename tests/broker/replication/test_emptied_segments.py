@@ -76,3 +76,11 @@ async def test_a_record_beside_empty_batches_is_not_skipped(place):
     found = skip_empty_batches(read_from(0), read_from)
     found = found if isinstance(found, ReadResult) else await found
     assert found.first_offset <= place < found.next_offset
+
+
+@pytest.mark.parametrize("place", range(3))
+def test_a_record_in_any_buffer_of_a_result_is_not_skipped(place):
+    empty = bytes(empty_batch(read_header(records(b"gone"))))
+    buffers = [records(b"kept") if number == place else empty for number in range(3)]
+    found = ReadResult(buffers, sum(map(len, buffers)), 0, 3)
+    assert skip_empty_batches(found, lambda _: pytest.fail("the read went on")) is found

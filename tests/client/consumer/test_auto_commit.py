@@ -138,3 +138,19 @@ async def test_a_revoked_partition_is_not_committed_again() -> None:
         await coordinator.take_next()
         await coordinator.auto.flush(20.0)
         assert coordinator.taken == [{T1: 1}]
+
+
+async def test_a_flush_waits_for_what_is_processed_during_its_own_commit() -> None:
+    async with running_coordinator() as coordinator:
+        async with coordinator.auto.turn:  # a commit of the program
+            flushing = asyncio.create_task(coordinator.auto.flush(120.0))
+            await asyncio.sleep(0)
+            coordinator.finished(T0, 1)
+        _, answer = await coordinator.next_asked()
+        coordinator.finished(T0, 2)
+        answer.set_result(None)
+        _, answer = await coordinator.next_asked()
+        assert not flushing.done()
+        answer.set_result(None)
+        await flushing
+        assert coordinator.taken == [{T0: 1}, {T0: 2}]

@@ -54,6 +54,19 @@ def test_flushed_records_arrive_through_a_link_that_is_slower_than_the_producer(
         assert list(map(int, values_in(cluster))) == list(range(200))
 
 
+@pytest.mark.parametrize("slow", [1, 2])
+async def test_a_flush_waits_for_the_link_to_every_broker(slow):
+    async with connected(2) as (cluster, client), client.producer(acks=0) as producer:
+        for partition in 0, 1:
+            await producer.send("t", b"in the kernel's buffer", partition=partition)
+        port = cluster.brokers[slow].port
+        with mock.patch.object(Connection, "unreceived", lambda self, _: int(self.port == port)):
+            flushing = asyncio.create_task(producer.flush())
+            await asyncio.sleep(0.05)
+            assert not flushing.done()
+        await flushing
+
+
 async def test_a_flush_waits_until_the_records_have_left_the_host():
     async with connected() as (_, client), client.producer(acks=0) as producer:
         await producer.send("t", b"in the kernel's buffer")

@@ -430,6 +430,20 @@ def test_empty_replicas_do_not_lead_while_another_may_have_the_last_copy() -> No
     assert (h.partition().leader, h.partition().is_last_known_empty) == (3, False)
 
 
+@pytest.mark.parametrize("filled", [1, 2])
+def test_one_replica_with_records_is_enough_among_empty_ones(filled: int) -> None:
+    h = Harness()
+    h.start(1, 2, 3)
+    assert not h.create("t", 1, 3, min_insync_replicas="2").error
+    for broker in (3, 1, 2):
+        h.kill(broker)
+    h.start(1, 2, disk=2)
+    for broker in (1, 2):
+        h.answer(broker, 5 if broker == filled else 0, epoch=0 if broker == filled else -1)
+    h.let_pass(3 * wait(h), 1, 2)
+    assert h.partition().leader == filled
+
+
 @pytest.mark.parametrize("how", ["remove the broker", "order an election"])
 def test_an_operator_can_give_up_the_last_copy(how: str) -> None:
     h = _with_two_empty_disks()

@@ -1,7 +1,7 @@
 """Commands below ``pegel cluster`` ask the brokers for what was typed, and for nothing else."""
 
 from types import SimpleNamespace
-from unittest.mock import call
+from unittest.mock import AsyncMock, call
 
 from pegel import TopicPartition
 from pegel_tools.cli.cluster import balance
@@ -41,3 +41,13 @@ def test_the_secret_of_the_brokers_is_replaced():
     command = MockedCommand(cluster, cluster.new_secret)
     command.run()
     assert command.admin.mock_calls == [call.replace_broker_secret(timeout=TIMEOUT)]
+
+
+async def test_a_removal_waits_until_the_brokers_have_forgotten_the_node():
+    client = AsyncMock()
+    client.admin.describe_cluster.side_effect = [
+        SimpleNamespace(brokers=[SimpleNamespace(node_id=node) for node in nodes])
+        for nodes in ([1, 3], [1, 3], [1])
+    ]
+    await balance.until_forgotten(client, 3, 120)
+    assert client.admin.describe_cluster.await_count == 3
