@@ -1,7 +1,6 @@
 """Test Pegel's client and the manual's examples with other systems.
 
-Writes docs/contributing/compatibility.md. Results are kept, so that one system can be
-tested again on its own.
+Results are kept in found.json, so that one system can be tested again on its own.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from pathlib import Path
 from dev.compatibility import kept
 from dev.compatibility.peer import running_peer
 from dev.compatibility.releases import BOOTSTRAP_VARIABLE, LOGIN_VARIABLE, RELEASES, running
-from dev.compatibility.table import Outcome, failures, read
+from dev.compatibility.table import Outcome, failures, read, table
 from pegel.testing import ClusterError
 
 _SUITE = Path(__file__).parents[2] / "tests/client/suite"
@@ -54,8 +53,7 @@ def main() -> int:
             print(f"compatibility: {title}: {error}", file=sys.stderr)
             return 2
         kept.save({title: found[title] for title in SYSTEMS.values() if title in found})
-    kept.PAGE.write_text(kept.page())
-    print(kept.page())
+    print(table(found))
     wrong = failures(found)
     print("\n".join(wrong), file=sys.stderr)
     return int(bool(wrong))

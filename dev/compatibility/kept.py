@@ -1,4 +1,4 @@
-"""The latest results for each system, and the page that shows them."""
+"""The latest results for each system."""
 
 from __future__ import annotations
 
@@ -6,12 +6,9 @@ import json
 from collections.abc import Mapping
 from pathlib import Path
 
-from dev.compatibility import client_results
-from dev.compatibility.table import Found, Outcome, fill
+from dev.compatibility.table import Found, Outcome
 
-_FOLDER = Path(__file__).parent
-_FOUND = _FOLDER / "found.json"
-PAGE = _FOLDER.parents[1] / "docs/contributing/compatibility.md"
+_FOUND = Path(__file__).with_name("found.json")
 
 
 def load() -> dict[str, Mapping[str, Outcome]]:
@@ -27,13 +24,3 @@ def load() -> dict[str, Mapping[str, Outcome]]:
 
 def save(found: Found) -> None:
     _FOUND.write_text(json.dumps(found, indent=1, ensure_ascii=False) + "\n")
-
-
-def page() -> str:
-    """The text of docs/contributing/compatibility.md, up to date."""
-    text = (
-        (_FOLDER / "page.md")
-        .read_text()
-        .replace("<clients>", client_results.table(client_results.load()))
-    )
-    return fill(text, load())

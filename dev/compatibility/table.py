@@ -1,4 +1,4 @@
-"""The test results for each system, as a page of the manual. Pure: text in, text out."""
+"""The test results for each system, as a table. Pure: text in, text out."""
 
 from __future__ import annotations
 
@@ -76,8 +76,8 @@ def failures(found: Found) -> list[str]:
     ]
 
 
-def fill(page: str, found: Found) -> str:
-    """Fills in ``page``'s table. Tests with the same results on all systems share a row."""
+def table(found: Found) -> str:
+    """Tests with the same results on all systems share a row."""
     things = list(dict.fromkeys(thing for outcomes in found.values() for thing in outcomes))
     alike: dict[tuple[str, ...], list[str]] = {}
     for thing in sorted(things, key=_group):
@@ -86,7 +86,7 @@ def fill(page: str, found: Found) -> str:
     rows = [[*found, "tests"], ["---"] * (len(found) + 1)]
     for results in sorted(alike, key=lambda results: -results.count("yes")):
         rows.append([*results, _summary(alike[results])])
-    return page.replace("<table>", "\n".join(f"| {' | '.join(row)} |" for row in rows))
+    return "\n".join(f"| {' | '.join(row)} |" for row in rows)
 
 
 def _summary(tests: list[str]) -> str:

@@ -1,9 +1,9 @@
-"""The page shows what works on each system."""
+"""The table shows what works on each system."""
 
 from __future__ import annotations
 
 from dev.compatibility import kept
-from dev.compatibility.table import WORKS, failures, fill, read
+from dev.compatibility.table import WORKS, failures, read, table
 
 _REPORT = """<testsuites><testsuite>
 <testcase name="test_every_codec[kafka-asyncio-zstd]"><failure message="pegel.errors.\
@@ -20,7 +20,7 @@ AssertionError: pegel: topic 'orders-0123456789ab': these brokers are older than
 
 def test_both_clients_share_a_result_and_tests_with_the_same_results_share_a_row() -> None:
     found = {"Kafka 1": read(_REPORT), "Kafka 4": {"every codec (lz4)": WORKS}}
-    assert fill("<table>", found).splitlines() == [
+    assert table(found).splitlines() == [
         "| Kafka 1 | Kafka 4 | tests |",
         "| --- | --- | --- |",
         "| yes | yes | every codec (lz4) |",
@@ -32,15 +32,13 @@ def test_both_clients_share_a_result_and_tests_with_the_same_results_share_a_row
 
 def test_a_row_names_only_its_first_tests() -> None:
     found = {"Pegel": dict.fromkeys("abcde", WORKS)}
-    assert fill("<table>", found).endswith("| yes | a; b; c; and 2 more |")
+    assert table(found).endswith("| yes | a; b; c; and 2 more |")
 
 
-def test_the_page_matches_the_results() -> None:
-    """``make tool NAME=compatibility`` generates it."""
-    assert kept.PAGE.read_text() == kept.page()
+def test_the_kept_results_have_no_failure() -> None:
     assert not failures(kept.load())
 
 
-def test_pegel_has_run_every_test_on_the_page() -> None:
+def test_pegel_has_run_every_test_in_the_table() -> None:
     found = kept.load()
     assert {thing for outcomes in found.values() for thing in outcomes} == found["Pegel"].keys()

@@ -1,7 +1,4 @@
-"""Compare the transactions of other clients on Apache Kafka and on Pegel.
-
-Writes the table in docs/contributing/compatibility.md.
-"""
+"""Compare the transactions of other clients on Apache Kafka and on Pegel."""
 
 from __future__ import annotations
 
@@ -15,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pegel
-from dev.compatibility import client_results, kept
+from dev.compatibility import client_results
 from dev.compatibility.clients.programs import PROGRAMS, Program, lines
 from pegel.testing import LocalCluster
 from pegel_bench.systems.kafka import KafkaCluster
@@ -44,7 +41,6 @@ def main() -> int:
     titles = [program.title for program in PROGRAMS]
     found = {title: found[title] for title in titles if title in found}
     client_results.save(found)
-    kept.PAGE.write_text(kept.page())
     print(client_results.table(found))
     different = client_results.differences(found)
     print("\n".join(different), file=sys.stderr)

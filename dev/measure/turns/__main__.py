@@ -16,7 +16,7 @@ from dev.measure.turns.node import ProbedNode
 from dev.measure.turns.site import CaseError, Site
 from dev.support.node import RawClient
 
-LIMIT_MS = 150
+LIMIT_MS = 200  # what docs/reference/limits.md promises
 
 
 async def _run(node: ProbedNode, chosen: list[Cases], scale: float) -> int:

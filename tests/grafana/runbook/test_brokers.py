@@ -97,10 +97,7 @@ def test_a_fenced_broker_is_restarted(trial: Trial, stage: Scene) -> None:
     trial.clears()
 
 
-@tries(
-    "PegelFencedBrokers",
-    do={"pegel cluster drain ID": "", "pegel cluster remove ID": ""},
-)
+@tries("PegelFencedBrokers", do={"pegel cluster replace ID": "removed node {N}"})
 def test_a_fenced_broker_will_not_return(trial: Trial, tmp_path: Path) -> None:
     cluster = LocalCluster(brokers=3, observers=1, settings=SETTINGS)
     with scene(tmp_path, cluster=cluster, alertmanager=False) as staged:
@@ -110,8 +107,7 @@ def test_a_fenced_broker_will_not_return(trial: Trial, tmp_path: Path) -> None:
         trial.run("pegel topics create more --partitions 8 --replication 2")
         cluster.kill(lost)
         trial.fires()
-        trial.do("pegel cluster drain")
-        trial.do("pegel cluster remove")
+        trial.do("pegel cluster replace")
         trial.clears()
         trial.sees("pegel cluster describe", "3 brokers, ")
 
