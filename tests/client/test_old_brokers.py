@@ -8,7 +8,9 @@ import uuid
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -26,7 +28,10 @@ from pegel.errors import (
 )
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.alter_user_scram_credentials import AlterUserScramCredentialsResponse
+from pegel.protocol.messages.alter_user_scram_credentials import (
+    AlterUserScramCredentialsRequest,
+    AlterUserScramCredentialsResponse,
+)
 from pegel.protocol.messages.create_partitions import CreatePartitionsResponse
 from pegel.protocol.messages.create_topics import CreateTopicsResponse
 from pegel.protocol.messages.delete_groups import DeleteGroupsResponse
@@ -160,6 +165,18 @@ async def test_a_partly_changed_user_is_reported() -> None:
         with pytest.raises(BrokerError) as caught:
             await client.admin.set_user("alice", "secret")
         assert "only applies to SCRAM-SHA-256" in caught.value.__notes__[0]
+
+
+async def test_a_user_is_deleted_where_a_request_may_name_it_only_once(monkeypatch) -> None:
+    async with connected() as (cluster, client):
+        both = [SimpleNamespace(mechanism=f"SCRAM-SHA-{bits}") for bits in (256, 512)]
+        described = AsyncMock(return_value=[SimpleNamespace(credentials=both)])
+        monkeypatch.setattr(type(client.admin), "describe_users", described)
+        api, answered = ApiKey.ALTER_USER_SCRAM_CREDENTIALS, AlterUserScramCredentialsResponse()
+        cluster.script(api, ErrorCode.DUPLICATE_RESOURCE, answered, answered)
+        await client.admin.delete_user("alice")
+        sent = cluster.requests(AlterUserScramCredentialsRequest)
+        assert [[d.mechanism for d in one.deletions] for one in sent] == [[1, 2], [1], [2]]
 
 
 async def test_options_that_an_old_broker_does_not_support_are_rejected_and_not_omitted() -> None:

@@ -36,6 +36,7 @@ from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.request import Request
+from pegel_broker.security.sasl.sasl import PLAIN
 from pegel_controller.control.credentials import MAX_CHANGES, TOO_MANY_CHANGES
 from pegel_controller.rpc.credential_messages import (
     AlterCredentialsRequest,
@@ -101,26 +102,33 @@ async def alter_users(
     if not changes:
         return AlterUserScramCredentialsResponse()
     own = request.principal.removeprefix("User:")
-    if not _locks_out(request.broker, own, changes):
+    if not _locks_out(request, own, changes):
         return _answer(await _change_all(request, changes))
     others = [change for change in changes if change.user != own]
     results = await _change_all(request, others) if others else []
     return _answer([(own, ErrorCode.POLICY_VIOLATION, _LAST_ADMINISTRATOR), *results])
 
 
-def _locks_out(broker: Broker, caller: str, changes: Sequence[CredentialChange]) -> bool:
-    """Whether the caller deletes a password of its own, and no other administrator keeps one.
-
-    Even one of several counts: clients delete a user with one request for each mechanism.
-    """
+def _locks_out(request: Request[Message], caller: str, changes: Sequence[CredentialChange]) -> bool:
+    """Whether the caller deletes a password of its own, and no administrator could log in then."""
+    broker = request.broker
     stored, authorizer = broker.image.credentials, broker.authorizer
-    losing = {c.user for c in changes if not c.iterations and c.mechanism in stored.get(c.user, ())}
-    if caller not in losing:
-        return False
+    deleted = {(change.user, change.mechanism) for change in changes if not change.iterations}
     administrators = {
         user for user in stored if authorizer is None or f"User:{user}" in authorizer.super_users
     }
-    return caller in administrators and administrators <= losing
+    if caller not in administrators or deleted.isdisjoint((caller, m) for m in stored[caller]):
+        return False
+    enabled = broker.value_now("sasl.enabled.mechanisms", request.listener)
+    assert isinstance(enabled, list)
+    # PLAIN is checked against any SCRAM credential. A listener without SASL restricts nothing.
+    accepts_all = request.session is None or PLAIN in enabled
+    return not any(
+        (user, mechanism) not in deleted
+        and (accepts_all or Mechanism(mechanism).sasl_name in enabled)
+        for user in administrators
+        for mechanism in stored[user]
+    )
 
 
 async def _change_all(

@@ -269,12 +269,24 @@ def up(
         ) from None
     if advertise and not (directory / USERS_FILE).exists():
         click.echo(f"pegel up: warning: {_OPEN_TO_ALL}", err=True)
+    _tell_unused_resets(directory, configs)
     cluster = Supervisor(directory, claimed, ports, log_level, log_format, registry=own_registry)
     cluster.is_breakable = breakable
     if until_eof:
         cluster.input = sys.stdin.fileno()
     cluster.start(configs)
     sys.exit(cluster.run(layout, as_json=as_json))
+
+
+def _tell_unused_resets(directory: Path, configs: Mapping[int, NodeConfig]) -> None:
+    """Warn of files with new passwords that no broker will read; few people read a node's log."""
+    from pegel_broker.network.authentication import RESET_FILE, resets_users
+
+    readers = [Path(config.data_dir) for config in configs.values() if resets_users(config)]
+    why = f"move it to {readers[0]}" if readers else "this cluster has no users"
+    for folder in directory, *(Path(config.data_dir) for config in configs.values()):
+        if folder not in readers and (folder / RESET_FILE).exists():
+            click.echo(f"pegel up: warning: {folder / RESET_FILE} is ignored: {why}", err=True)
 
 
 def _registry(directory: Path, layout: Layout, port: int) -> RegistryProcess:

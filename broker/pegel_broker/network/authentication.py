@@ -16,7 +16,7 @@ from pegel.security.scram import (
     derive_keys,
     salt_password,
 )
-from pegel_broker.config.node_config import NodeConfig, NodeConfigError
+from pegel_broker.config.node_config import ROLE_BROKER, NodeConfig, NodeConfigError
 from pegel_broker.handlers.context import Broker
 from pegel_broker.security.sasl.sasl import Users
 from pegel_broker.security.sasl.session import SaslServer
@@ -101,13 +101,29 @@ async def prepare_users(config: NodeConfig, world: World, broker: Broker) -> Non
         await broker.changed.wait()
 
 
+def resets_users(config: NodeConfig) -> bool:
+    """Whether this node reads ``RESET_FILE``."""
+    return ROLE_BROKER in config.roles and config.tells_users_apart
+
+
+def warn_of_unused_reset(config: NodeConfig, world: World) -> None:
+    """Say why this node will ignore its ``RESET_FILE``, if it has one."""
+    path = f"{config.data_dir}/{RESET_FILE}"
+    if resets_users(config) or not world.disk.exists(path):
+        return
+    if ROLE_BROKER in config.roles:
+        _log.warning("%s is ignored: clients do not authenticate at this broker", path)
+    else:
+        _log.warning("%s is ignored: only a broker reads it, and this node has none", path)
+
+
 async def reset_users(config: NodeConfig, world: World, broker: Broker) -> None:
     """Set the passwords in ``RESET_FILE``, if there is one. A mistake in it stops no broker.
 
     The file is deleted first: at a later start, it would undo changes and revive deleted users.
     """
     path = f"{config.data_dir}/{RESET_FILE}"
-    if not config.tells_users_apart or not world.disk.exists(path):
+    if not resets_users(config) or not world.disk.exists(path):
         return
     try:
         users = parse_first_users(decode_users(world.disk.read_small(path), path), path)

@@ -36,6 +36,7 @@ from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
 from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.obstacles import log_obstacles
 from pegel_broker.monitoring.metrics.components import NodeComponents
+from pegel_broker.network.authentication import warn_of_unused_reset
 from pegel_broker.network.listener import ClientListener
 from pegel_broker.node.broker_part import BrokerPart
 from pegel_broker.node.context import NodeContext
@@ -137,6 +138,7 @@ class Node:
             check_certificates(config, context.tls)
             context.spawn(context.tls.keep_fresh(), "certificates")
         directory = self._add(DataDirectory(self.world, config))
+        warn_of_unused_reset(config, self.world)
         secrets = read_secrets(config, self.world)
         if secrets is not None:
             context.spawn(keep_secrets(secrets, config, self.world, self._on_secrets), "secrets")

@@ -125,10 +125,19 @@ class UserAdmin(AdminBase):
             if error.code is not ErrorCode.RESOURCE_NOT_FOUND:
                 raise
             raise broker_error(error.code, f"user {name!r}", "there is no such user") from None
-        for credential in (c for user in known for c in user.credentials):
-            mechanism = Mechanism.of(credential.mechanism)
-            change = ScramCredentialDeletion(name=name, mechanism=mechanism)
-            await self._alter_users(AlterUserScramCredentialsRequest(deletions=[change]), timeout)
+        changes = [
+            ScramCredentialDeletion(name=name, mechanism=Mechanism.of(credential.mechanism))
+            for user in known
+            for credential in user.credentials
+        ]
+        try:  # all at once, so that a refusal leaves all of them
+            await self._alter_users(AlterUserScramCredentialsRequest(deletions=changes), timeout)
+        except BrokerError as error:
+            if error.code is not ErrorCode.DUPLICATE_RESOURCE:
+                raise
+            for change in changes:  # Apache Kafka takes one change of a user in a request
+                request = AlterUserScramCredentialsRequest(deletions=[change])
+                await self._alter_users(request, timeout)
 
     async def replace_broker_secret(self, *, timeout: float | None = None) -> None:
         """Replace the secret that brokers authenticate to each other with.

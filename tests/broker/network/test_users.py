@@ -9,6 +9,7 @@ import pytest
 
 from dev.support.memory_disk import MemoryDisk
 from dev.support.node import running_node
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_user_scram_credentials import (
     AlterUserScramCredentialsRequest,
@@ -48,6 +49,31 @@ async def test_a_user_who_deletes_herself_gets_the_response_and_is_disconnected(
         answer = await client.ask(request, 0, AlterUserScramCredentialsResponse)
         assert [result.error_code for result in answer.results] == [ErrorCode.NONE]
         assert await client.is_closed()
+
+
+@pytest.mark.parametrize(
+    ("enabled", "dropped", "is_refused"),
+    [
+        ("SCRAM-SHA-256,SCRAM-SHA-512", (1,), False),
+        ("SCRAM-SHA-256,SCRAM-SHA-512", (2,), False),
+        ("SCRAM-SHA-256,SCRAM-SHA-512", (1, 2), True),
+        ("SCRAM-SHA-512", (1,), False),
+        ("SCRAM-SHA-512", (2,), True),
+        ("SCRAM-SHA-512,PLAIN", (2,), False),
+    ],
+)
+async def test_the_last_administrator_keeps_a_way_to_log_in(enabled, dropped, is_refused) -> None:
+    async with running_node(**SETTINGS, sasl_enabled_mechanisms=enabled) as node:
+        others = set(node.node.broker.image.credentials) - {"alice"}
+        deleted = tuple(CredentialChange(user, m) for user in others for m in (1, 2))
+        await node.node.channel.call("alter_credentials", AlterCredentialsRequest(deleted), 10.0)
+        await until(lambda: len(node.node.broker.image.credentials) == 1, "only alice is left")
+        client = await node.connect()
+        await log_in(client, "SCRAM-SHA-512")
+        deletions = [ScramCredentialDeletion(name="alice", mechanism=m) for m in dropped]
+        request = AlterUserScramCredentialsRequest(deletions=deletions)
+        (result,) = (await client.ask(request, 0, AlterUserScramCredentialsResponse)).results
+        assert result.error_code == (ErrorCode.POLICY_VIOLATION if is_refused else 0)
 
 
 async def test_limits_on_user_changes_are_checked_before_the_controller() -> None:
