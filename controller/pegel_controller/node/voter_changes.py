@@ -158,10 +158,17 @@ class VoterChanges:
                 why = "".join(
                     f" ({why})" for i, _, why in self._links.attempts() if i == new and why
                 )
+                is_stranger = self._links.finds_stranger(new)
                 learners = tuple(x for x in status.learners if x != new)
                 await self._set_members(status.voters, learners, deadline + ANSWERS_WITHIN)
                 await self._leadership.record(r.ControllerUnregisteredRecord(new))
                 where = write_address(request.host, request.port)
+                if is_stranger:
+                    raise _RefusedError(
+                        ErrorCode.REQUEST_TIMED_OUT,
+                        f"The controller at {where} does not have the id {new}: give the node.id "
+                        f"that it runs with, or the address of controller {new}.",
+                    )
                 raise _RefusedError(
                     ErrorCode.REQUEST_TIMED_OUT,
                     f"Controller {new} at {where} did not catch up in time{why}: "

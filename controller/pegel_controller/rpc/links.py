@@ -135,6 +135,7 @@ class RaftLinks:
         self._links: dict[int, _Link] = {}
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._lost: dict[int, asyncio.Event] = {}
+        self._strangers: set[int] = set()  # peers at whose address another node last answered
         self._rejecting: set[int] = set()  # peers that do not count this node as a controller
         self._unreached: dict[int, str] = {}  # why the last attempt to connect to a peer failed
         self._started = False
@@ -225,6 +226,10 @@ class RaftLinks:
             for peer, address in sorted(self._controllers.items())
             if peer != self._node_id
         ]
+
+    def finds_stranger(self, peer_id: int) -> bool:
+        """Whether another node answers at this peer's address."""
+        return peer_id in self._strangers and not self.connected(peer_id)
 
     def connected(self, peer_id: int) -> bool:
         """Whether a message to this peer would be sent now."""
@@ -324,6 +329,10 @@ class RaftLinks:
 
     def _on_unreached(self, peer: int, error: OSError | RpcError) -> None:
         self._unreached[peer] = why_unreached(error)
+        if isinstance(error, RpcStrangerError):
+            self._strangers.add(peer)
+        else:
+            self._strangers.discard(peer)
         if isinstance(error, RpcRefusedError) and error.code == ErrorCode.INVALID_REQUEST:
             self._rejecting.add(peer)
         else:

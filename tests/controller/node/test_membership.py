@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -114,6 +115,20 @@ async def test_a_controller_that_does_not_run_cannot_be_added(tmp_path: Path) ->
         assert voters(await status(channel)) == [1, 2, 3]
         assert active.status().learners == ()
         assert active.image.controllers == {4: None}
+
+
+@pytest.mark.ci
+async def test_a_controller_is_added_only_under_its_own_id(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path) as cluster:
+        channel = (await cluster.broker(10)).channel
+        port = free_port()
+        await start_joining(cluster, 4, port)
+        async with asyncio.timeout(WAIT):
+            wrong, message = AddVoterRequest(5, "127.0.0.1", port, timeout_ms=500), ""
+            while "does not have the id 5" not in message:  # a busy machine may not connect in time
+                message = (await change(channel, wrong)).message
+        assert not (await change(channel, AddVoterRequest(4, "127.0.0.1", port))).error
+        assert voters(await status(channel)) == [1, 2, 3, 4]
         other = await change(channel, RemoveVoterRequest(2, cluster_id="another"))
         assert other.error == ErrorCode.INCONSISTENT_CLUSTER_ID
 
