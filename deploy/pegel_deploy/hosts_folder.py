@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from importlib.metadata import PathDistribution, distribution
 from io import BytesIO
@@ -59,19 +59,17 @@ def write_plan(
         PlanError: nothing was written.
         OSError: the next run continues.
     """
-    earlier = _earlier_options(output)
+    earlier, renamed = _earlier_options(output)
     if brokers is not None and brokers < earlier.brokers:
         raise PlanError(
             f"--brokers: each host has {earlier.brokers}, and that number cannot be lowered"
         )
     brokers = brokers or earlier.brokers
-    # A host has left if it is not named any more, and its folder was deleted as well.
-    known = {
-        name: identity
-        for name, identity in earlier.hosts.items()
-        if not names or name in (*names, *arbiters) or (output / name).exists()
-    }
+    known = _staying(output, earlier, names, arbiters)
+    if names and not arbiters:  # as before
+        names = [*names, *(n for n in known if n not in names and not Host(n, *known[n]).is_broker)]
     hosts = planning.arrange(names or list(known), known, earlier.last_id, arbiters)
+    changed = [*renamed, *_deleted_folders(output, earlier, known)]
     registry = earlier.registry if registry is None else registry
     plan = ClusterPlan(earlier.cluster_id, planning.several(hosts, brokers), registry)
     found = _Settings(output, plan, sync)
@@ -110,11 +108,43 @@ def write_plan(
     for host in hosts:
         needed = planning.requirements(options.package, found.by_node.values(), registry=registry)
         _write_service(output / host.name, options, needed, wheel)
-    notes = [*found.notes(), *_notes(plan, options)]
-    notes += _new_arbiters(hosts, known)
+    notes = [*changed, *found.notes(), *_notes(plan, options)]
+    notes += _new_hosts(hosts, known)
     if "mirror" in lacking:
         notes.append(f"{options.package} has no mirror, so hosts that run one will refuse it")
     return plan, notes
+
+
+def _staying(
+    output: Path, earlier: Options, names: Sequence[str], arbiters: Sequence[str]
+) -> dict[str, tuple[int, str]]:
+    """The hosts of the last run, without those whose folder was deleted and that are left out.
+
+    A broker has also left if its folder was deleted, and its name is now that of an arbiter.
+    """
+    return {
+        name: identity
+        for name, identity in earlier.hosts.items()
+        if not names
+        or (output / name).exists()
+        or (not Host(name, *identity).is_broker if name in arbiters else name in names)
+    }
+
+
+def _deleted_folders(output: Path, earlier: Options, staying: Collection[str]) -> Iterator[str]:
+    for name, identity in earlier.hosts.items():
+        host = Host(name, *identity)
+        if name not in staying:
+            yield (
+                f"node {host.node_id} on {name} has left the plan, as its folder is gone; that "
+                "does not remove it from a running cluster (`pegel cluster replace --help`)"
+            )
+        elif not (output / host.settings_path).exists():
+            yield (
+                f"{host.settings_path} was missing, and is written anew for node {host.node_id}, "
+                "without any settings of your own. If that host has left, delete its folder, and "
+                "name the hosts that stay"
+            )
 
 
 def _lacking_services(wheel: bytes) -> set[str]:
@@ -132,8 +162,14 @@ def _lacking_services(wheel: bytes) -> set[str]:
     return {"mirror", "registry"} - commands
 
 
-def _earlier_options(output: Path) -> Options:
-    """The hosts' files count too: earlier releases keep the options nowhere else."""
+def _earlier_options(output: Path) -> tuple[Options, list[str]]:
+    """The options of the last run, and a sentence for each host whose folder has been renamed.
+
+    The hosts' files count too: earlier releases keep the options nowhere else.
+
+    Raises:
+        PlanError: a folder is damaged, belongs to another cluster, or is a copy.
+    """
     hosts, cluster_id = planning.known_hosts(
         (file.parent.parent.name, files.read(file))
         for file in sorted(output.glob("*/etc/server.properties"))
@@ -147,7 +183,8 @@ def _earlier_options(output: Path) -> Options:
     # A host whose folder was renamed keeps its id, and its former name is forgotten.
     ids = {node_id for node_id, _ in hosts.values()}
     former = {name: one for name, one in stored.hosts.items() if name in hosts or one[0] not in ids}
-    return Options(
+    renamed = planning.renamed_hosts(stored.hosts, hosts)
+    options = Options(
         stored.cluster_id,
         former | hosts,
         stored.last_id,
@@ -155,6 +192,11 @@ def _earlier_options(output: Path) -> Options:
         stored.package,
         stored.registry,
     )
+    return options, [
+        f"the folder {old} was renamed, so node {hosts[new][0]} now has the name {new}. If that is "
+        "not meant, rename the folder back, and plan again before you install a host"
+        for new, old in renamed.items()
+    ]
 
 
 def _planned_package(output: Path, name: str) -> Path | None:
@@ -258,15 +300,28 @@ def _notes(plan: ClusterPlan, options: Options) -> Iterator[str]:
         )
     voters = [host.name for host in plan.hosts if host.roles != planning.OBSERVER]
     if len(voters) < planning.VOTERS_TO_LOSE_ONE and len(options.hosts) > 1:
+        remedy = (
+            "add a host that only votes, with --arbiter,"
+            if len(voters) > 1
+            else "name three or more hosts in the first run"
+        )
         yield (
             f"the cluster stops if {' or '.join(voters)} fails, as no other host has a controller; "
-            "name three or more hosts in the first run for a cluster that survives any failure"
+            f"{remedy} for a cluster that survives any failure"
         )
 
 
-def _new_arbiters(hosts: Sequence[Host], known: Mapping[str, object]) -> Iterator[str]:
+def _new_hosts(hosts: Sequence[Host], known: Collection[str]) -> Iterator[str]:
+    lacks_voter = sum(host.roles != planning.OBSERVER for host in hosts) % 2 == 0
     for host in hosts:
-        if known and host.name not in known and not host.is_broker:
+        if not known or host.name in known:
+            continue
+        if host.is_broker and lacks_voter:
+            yield (
+                f"{host.name} becomes a broker without a vote. If you meant an arbiter, delete its "
+                f"folder, and plan again with the other hosts and --arbiter {host.name}"
+            )
+        elif not host.is_broker:
             voter = f"{host.node_id}@{host.at(planning.CONTROLLERS)}"
             yield (
                 f"install {host.name} first, and give it a vote with `pegel cluster replace "

@@ -435,6 +435,31 @@ def known_hosts(files: Iterable[tuple[str, str]]) -> tuple[dict[str, tuple[int, 
     return hosts, clusters.pop() if clusters else ""
 
 
+def renamed_hosts(
+    planned: Mapping[str, Sequence[object]], folders: Mapping[str, tuple[int, str]]
+) -> dict[str, str]:
+    """The former name of each host that has a new one. Both arguments have node id and roles.
+
+    Raises:
+        PlanError: a folder is the copy of another.
+    """
+    name_of = {node_id: name for name, (node_id, _) in planned.items()}
+    renamed = {}
+    for name, (node_id, _) in folders.items():
+        if node_id not in name_of or name == name_of[node_id]:
+            continue
+        twins = [other for other in folders if other != name and folders[other][0] == node_id]
+        if twins and name not in planned:
+            raise PlanError(
+                f"the folder {name} is a copy of {twins[0]}: both have node id {node_id}. Move the "
+                "copy out of the plan's folder. To add a host, name it with the others; to rename "
+                "one, keep only the folder with its new name"
+            )
+        if not twins:
+            renamed[name] = name_of[node_id]
+    return renamed
+
+
 def _is_address(name: str) -> bool:
     try:
         ip_address(name)

@@ -480,3 +480,37 @@ def test_only_a_renamed_host_gets_a_new_certificate(tmp_path):
     own = x509.load_pem_x509_certificates((tmp_path / "10.0.9.3/etc/node.pem").read_bytes())[0]
     names = own.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     assert {"10.0.9.3", "old"} <= {str(name.value) for name in names}
+
+
+def _notes(output: Path, *words: str) -> str:
+    done = CliRunner().invoke(command, ["deploy", "plan", *words, "--output", str(output)])
+    assert done.exit_code == 0, done.output
+    return done.stderr
+
+
+def test_the_plan_says_what_it_makes_of_a_changed_folder(tmp_path):
+    assert "folder" not in _notes(tmp_path, "a", "b", "c", "d")
+    for copy in "a.old", "0-backup":
+        shutil.copytree(tmp_path / "a", tmp_path / copy)
+        assert f"the folder {copy} is a copy of a" in _plan(tmp_path)
+        shutil.rmtree(tmp_path / copy)
+    (tmp_path / "notes").mkdir()
+    (tmp_path / "c").rename(tmp_path / "e")
+    assert "the folder c was renamed, so node 3 now has the name e" in _notes(tmp_path)
+    shutil.rmtree(tmp_path / "d")
+    assert "written anew for node 4" in _notes(tmp_path)
+    shutil.rmtree(tmp_path / "d")
+    assert "node 4 on d has left the plan" in _notes(tmp_path, "a", "b", "e")
+    assert "folder" not in _notes(tmp_path, "a", "b", "e", "f")
+
+
+def test_a_forgotten_arbiter_option_does_no_harm(tmp_path):
+    assert _plan(tmp_path, "a", "b", "--arbiter=old") == ""
+    assert "arbiter" not in _notes(tmp_path, "a", "b")
+    assert _settings(tmp_path, "a")["controllers"] == "1@a:9093,2@b:9093,3@old:9093"
+    shutil.rmtree(tmp_path / "old")
+    assert "a host that only votes, with --arbiter" in _notes(tmp_path, "a", "b")
+    assert "other hosts and --arbiter new" in _notes(tmp_path, "a", "b", "new")
+    assert "only the first plan" in _plan(tmp_path, "a", "b", "--arbiter=new")
+    shutil.rmtree(tmp_path / "new")
+    assert "--voter 5@new:9093" in _notes(tmp_path, "a", "b", "--arbiter=new")
