@@ -38,7 +38,8 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
     A certificate is valid only as long as the CAs above it, so the earliest date counts.
 
     This also works if a certificate has expired or is signed by an authority that is not trusted
-    here, but then only for the brokers in --bootstrap. The exit code is 1 if one has expired.
+    here, but then only for the brokers in --bootstrap. The exit code is 1 if a certificate has
+    expired or cannot be read.
 
     \b
     pegel certificates
@@ -51,7 +52,7 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
     addresses: list[tuple[int | None, str, int]]
     addresses = [(None, *address) for address in parse_bootstrap(bootstrap)]
     controllers: list[tuple[int | None, str, int]] = []
-    unchecked = ""
+    unchecked, is_incomplete = "", False
     async with connect(bootstrap, timeout) as client:
         try:
             found = await client.admin.describe_cluster(timeout=timeout)
@@ -60,6 +61,7 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
             unchecked = "only the brokers in --bootstrap are shown: the cluster cannot be asked"
         else:
             controllers, unchecked = await _controllers(client, {a[0] for a in addresses}, timeout)
+            is_incomplete = bool(unchecked)
     brokers = {node for node, _, _ in addresses}
     addresses += controllers
     trusted = client_contexts(as_tls(chosen_tls()) or Tls())().get_ca_certs(binary_form=True)
@@ -85,19 +87,25 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
         )
     else:
         print_table(
-            ["node", "address", "subject", "issuer", "names", "valid until", "left"],
+            ["node", "address", "subject", "issuer", "valid until", "left"],
             [
                 ["" if node is None else node, address, *_row(certificate, now)]
                 for (node, address), certificate in zip(told, shown, strict=True)
             ],
         )
+        for (node, address), one in zip(told, shown, strict=True):
+            whose = f"the certificate of {address if node is None else f'node {node}'}"
+            if isinstance(one, str):
+                echo(f"{whose} cannot be read: {one}")
+            elif one.own.names:
+                echo(f"{whose} is for {', '.join(one.own.names)}")
         for name in sorted(
             {c.expiring.subject for c in shown if not isinstance(c, str) and c.expiring != c.own}
         ):
             echo(f"the date is that of the CA {name!r}, which expires first")
         if unchecked:
             echo(unchecked)
-    if any(not isinstance(c, str) and c.expiring.valid_until < now for c in shown):
+    if is_incomplete or any(isinstance(c, str) or c.expiring.valid_until < now for c in shown):
         sys.exit(1)
 
 
@@ -106,11 +114,14 @@ async def _controllers(
 ) -> tuple[list[tuple[int | None, str, int]], str]:
     """The ids and addresses of the voters that have no broker, and what could not be found out."""
     from pegel.errors import PegelError
+    from pegel_tools.health.optional_apis import if_supported
 
     try:
-        quorum = await client.admin.describe_quorum(timeout=timeout)
+        quorum = await if_supported(client.admin.describe_quorum(timeout=timeout), None)
     except PegelError as error:
         return [], f"dedicated controllers are not shown: {error}"
+    if quorum is None:  # as with ZooKeeper
+        return [], ""
     voters = [voter for voter in quorum.voters if voter.node_id not in brokers]
     unknown = ", ".join(str(voter.node_id) for voter in voters if not voter.address)
     return (
@@ -138,7 +149,7 @@ async def _look(host: str, port: int, trusted: list[bytes], timeout: float) -> _
 
 def _row(shown: _Shown | str, now: datetime) -> list[str]:
     if isinstance(shown, str):
-        return [shown, "", "", "", ""]
+        return ["?", "?", "?", highlight("unknown", "red")]
     certificate, expiring = shown
     days = (expiring.valid_until - now).days
     left = "expired" if days < 0 else counted(days, "day")
@@ -147,8 +158,7 @@ def _row(shown: _Shown | str, now: datetime) -> list[str]:
     return [
         certificate.subject,
         certificate.issuer,
-        ", ".join(certificate.names),
-        f"{expiring.valid_until:%Y-%m-%d %H:%M %Z}",
+        f"{expiring.valid_until:%Y-%m-%d}",
         left,
     ]
 

@@ -22,8 +22,13 @@ from pegel_tools.cli.shared.output import echo, print_json, print_table
 if TYPE_CHECKING:
     from pegel.admin.types import UserDescription
 
+_HINTS = {
+    "remove": "`pegel users delete NAME` deletes a user.",
+    "create": "`pegel users add NAME` creates a user.",
+}
 
-@click.group(cls=Group, short_help="List, add and delete users.")
+
+@click.group(cls=Group, hints=_HINTS, short_help="List, add and delete users.")
 def users() -> None:
     """Manage the users of clusters that require authentication (`pegel up --sasl`).
 

@@ -43,7 +43,7 @@ _HINTS = dict.fromkeys(
     ("reassign", "move"),
     "`pegel cluster balance` spreads replicas evenly, and `pegel cluster drain` empties a broker. "
     "To choose a partition's brokers yourself, call `client.admin.alter_reassignments` in Python.",
-)
+) | {"certificates": "`pegel certificates` shows the certificate of each node."}
 
 
 @click.group(cls=OpenGroup, entry_point_group="pegel.commands.cluster", hints=_HINTS)
