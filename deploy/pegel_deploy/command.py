@@ -23,7 +23,8 @@ from pegel_deploy.hosts_folder import write_plan
 from pegel_deploy.image.conventions import MOUNTED_FILE, ContainerError
 from pegel_deploy.kubernetes_folder import write_manifests
 from pegel_tools.cli.shared.group import Group
-from pegel_tools.cli.shared.value_types import Directory
+from pegel_tools.cli.shared.options import cluster_options, connect, fail
+from pegel_tools.cli.shared.value_types import NODE, SECONDS, Directory
 
 _sync_option = click.option(
     "--sync/--no-sync",
@@ -200,6 +201,21 @@ def container(mounted: Path) -> None:
 
     with _reported():
         sys.exit(run_container(os.environ, read(mounted) if mounted.exists() else None))
+
+
+@deploy.command("before-stop", hidden=True)
+@click.argument("seconds", type=SECONDS)
+@click.argument("node", type=NODE, envvar="KAFKA_NODE_ID")
+@cluster_options
+async def before_stop(seconds: float, node: int, bootstrap: str, timeout: float) -> None:
+    """Wait for at most SECONDS until the cluster can spare NODE, as a pod does before it stops."""
+    from pegel_deploy.before_stop import wait_until_spared
+    from pegel_tools.health.diagnosis import examine
+
+    async with connect(bootstrap, timeout) as client:
+        why = await wait_until_spared(node, lambda: examine(client, timeout), seconds)
+    if why:
+        fail(f"the cluster cannot spare node {node}: {why}")
 
 
 @deploy.command(

@@ -55,8 +55,8 @@ spec:
     metadata:
       labels: {app: pegel}
     spec:
-      # Leadership is handed over within seconds; then the logs are closed.
-      terminationGracePeriodSeconds: 60
+      # What preStop waits at most, and a minute to hand leadership over and to close the logs.
+      terminationGracePeriodSeconds: 150
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
@@ -98,7 +98,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - name: KAFKA_ADVERTISED_LISTENERS
               value: SASL_SSL://$$(POD_NAME).pegel-nodes.$namespace.svc:9092
-            # For `kubectl exec pegel-1 -- pegel ...`, also while no pod is ready.
+            # For preStop and `kubectl exec pegel-1 -- pegel ...`, also while no pod is ready.
             - {name: PEGEL_BOOTSTRAP, value: "pegel-nodes.$namespace.svc:9092,localhost:9092"}
             - {name: PEGEL_USER, value: admin}
             - {name: PEGEL_PASSWORD_FILE, value: /etc/kafka/secrets/admin.password}
@@ -107,6 +107,10 @@ spec:
             - {name: clients, containerPort: 9092}
             - {name: controllers, containerPort: 9093}
             - {name: pages, containerPort: 9644}
+          # The node goes on serving for up to 90 seconds while the cluster cannot spare it.
+          lifecycle:
+            preStop:
+              exec: {command: [pegel, deploy, before-stop, "90"]}
           # After a crash, a node checks the ends of its logs first. It gets an hour for that.
           startupProbe:
             httpGet: {path: /healthz, port: pages, scheme: HTTPS}
@@ -117,7 +121,7 @@ spec:
             httpGet: {path: /healthz, port: pages, scheme: HTTPS}
             timeoutSeconds: 10
             failureThreshold: 3
-          # Ready means that another pod may stop: updates and evictions wait for it.
+          # Ready means that this pod has caught up: updates and evictions wait for that.
           readinessProbe:
             httpGet: {path: "/readyz?replicas=in-sync", port: pages, scheme: HTTPS}
             # The next pod must not stop while DNS caches have this pod's old address. Evictions

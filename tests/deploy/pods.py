@@ -16,6 +16,10 @@ from dev.support.waiting import wait_until
 PATIENCE = 120.0
 
 
+def _is_fenced(client: pegel.Client, node: int) -> bool:
+    return any(b.fenced and b.node_id == node for b in client.admin.describe_cluster().brokers)
+
+
 def rolling_restart(pods: Pods) -> dict[str, object]:
     nodes = {node: pods.start(node) for node in NODES}
     try:
@@ -23,7 +27,7 @@ def rolling_restart(pods: Pods) -> dict[str, object]:
             wait_until(lambda node=node: pods.is_ready(node), f"pod {node} is ready", pause=0.1)
         own = pods.environment(1)
         password = Path(own["PEGEL_PASSWORD_FILE"]).read_text().strip()
-        exits, in_sync, sent = [], [], 0
+        exits, hooks, in_sync, sent = [], [], [], 0
         with pegel.Client(
             SERVICE,
             tls=own["PEGEL_TLS_CA"],
@@ -31,6 +35,7 @@ def rolling_restart(pods: Pods) -> dict[str, object]:
         ) as client:
             client.create_topic("orders", partitions=6)
             for node in reversed(NODES):  # the order of a StatefulSet
+                hooks.append(pods.before_stop(node).wait(PATIENCE))
                 nodes[node].terminate()
                 for _ in range(100):
                     client.send("orders", b"%d" % sent)
@@ -45,6 +50,15 @@ def rolling_restart(pods: Pods) -> dict[str, object]:
                 )
                 topic = client.admin.describe_topic("orders")
                 in_sync.append(min(len(one.isr) for one in topic.partitions))
+            # One pod is deleted while another is down. The hook outlasts one that gives up.
+            nodes[1].kill()
+            nodes[1].wait()
+            wait_until(lambda: _is_fenced(client, 1), "pod 1 is missed", pause=0.1)
+            waiting = pods.before_stop(2)
+            hooks.append(pods.run(2, ["pegel", "deploy", "before-stop", "8"]).wait(PATIENCE))
+            hooks.append(waiting.poll())
+            nodes[1] = pods.start(1)
+            hooks.append(waiting.wait(PATIENCE))
             nodes[ADDED] = pods.start(ADDED)
             wait_until(lambda: pods.is_ready(ADDED), "the added pod is ready", pause=0.1)
             wait_until(
@@ -59,6 +73,7 @@ def rolling_restart(pods: Pods) -> dict[str, object]:
         told = pods.run(1, ["pegel", "cluster", "health"]).communicate(timeout=PATIENCE)[0]
         return {
             "exits": exits,
+            "hooks": hooks,
             "in sync": in_sync,
             "lost": sent - len(read),
             "health": told.strip(),

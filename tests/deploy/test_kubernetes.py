@@ -72,6 +72,14 @@ def test_nobody_relies_on_a_new_pod_while_caches_have_its_old_address(tmp_path: 
     assert int(settings["leader.imbalance.check.interval.seconds"]) > 30
 
 
+def test_the_hook_leaves_time_for_a_clean_stop(tmp_path: Path) -> None:
+    assert _plan(tmp_path) == ""
+    spec = _stateful_set(tmp_path)["template"]["spec"]
+    _, *words, seconds = spec["containers"][0]["lifecycle"]["preStop"]["exec"]["command"]
+    assert spec["terminationGracePeriodSeconds"] - int(seconds) >= 60
+    assert "can spare" in CliRunner().invoke(command, [*words, "--help"]).output
+
+
 def test_the_next_run_gives_the_certificate_all_usual_names(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -271,6 +279,7 @@ def test_pods_survive_a_rolling_restart_and_another_joins(tmp_path: Path) -> Non
     assert done.returncode == 0, done.stderr + logs
     assert json.loads(done.stdout) == {
         "exits": [0, 0, 0],
+        "hooks": [0, 0, 0, 1, None, 0],
         "in sync": [3, 3, 3],
         "lost": 0,
         "health": "healthy",

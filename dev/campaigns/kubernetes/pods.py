@@ -135,6 +135,10 @@ class Pods:
     def start(self, node: int) -> subprocess.Popen[str]:
         return self.run(node, self.container["command"])
 
+    def before_stop(self, node: int) -> subprocess.Popen[str]:
+        """Starts the preStop hook. The kubelet sends SIGTERM when the hook has ended."""
+        return self.run(node, self.container["lifecycle"]["preStop"]["exec"]["command"])
+
     def is_ready(self, node: int) -> bool:
         return all(self._passes(node, probe) for probe in ("startupProbe", "readinessProbe"))
 

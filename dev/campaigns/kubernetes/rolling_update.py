@@ -123,8 +123,13 @@ class StatefulSet:
         pods = self._pods
         for node in reversed(NODES):
             say(f"pegel-{node} is deleted")
+            grace = pods.spec["terminationGracePeriodSeconds"]
+            deadline = time.monotonic() + grace
+            with pods.before_stop(node) as hook:
+                assert hook.wait(grace) == 0, f"the cluster could not spare pegel-{node}"
+            say(f"the cluster can spare pegel-{node}")
             self._running[node].terminate()
-            code = self._running[node].wait(pods.spec["terminationGracePeriodSeconds"])
+            code = self._running[node].wait(deadline - time.monotonic())
             assert code == 0, f"pegel-{node} has exited with {code}"
             self._running[node] = pods.replace(node)
             say(f"pegel-{node} starts at a new address")

@@ -4,7 +4,13 @@ import pytest
 
 from pegel.types import TopicPartition
 from pegel_tools.balance.model import BrokerLoad, PartitionLoad, PlanError
-from pegel_tools.balance.replacement import check_replaceable, lost_node, next_voter
+from pegel_tools.balance.replacement import (
+    check_replaceable,
+    check_successor,
+    lost_node,
+    next_voter,
+)
+from tests.tools.health.descriptions import cluster, quorum, voter
 
 VOTERS = (1, 2, 9)  # node 9 is an arbiter
 
@@ -43,6 +49,23 @@ def test_a_vote_is_passed_on_once():
         next_voter(2, VOTERS, [])
     with pytest.raises(PlanError, match="--voter 4@h:1 or 5@h:2"):
         next_voter(2, VOTERS, ["4@h:1", "5@h:2"])
+
+
+@pytest.mark.parametrize(
+    ("node", "port", "said"),
+    [
+        (1, 50, "node 1 is a voter already"),
+        (2, 2, "node 2 is a voter already"),
+        (4, 9, "h:9 is the address of voter 9"),
+        (4, 3, "h:3 is where clients reach broker 3"),
+    ],
+)
+def test_a_successor_is_a_new_controller(node, port, said):
+    state = cluster(2), quorum(*map(voter, VOTERS))
+    check_successor(3, "h", 50, 2, *state)  # a broker that also has a controller
+    check_successor(4, "h", 2, 2, *state)  # on the host of the lost node
+    with pytest.raises(PlanError, match=said):
+        check_successor(node, "h", port, 2, *state)
 
 
 def test_a_fenced_broker_whose_node_runs_is_not_lost():

@@ -115,8 +115,13 @@ def test_the_last_replica_with_free_disk_space_cannot_be_lost():
 
 
 def test_partitions_that_are_already_unavailable_are_not_listed():
-    losses = foresee(cluster(), quorum(), [topic(-1, (1,)), topic(1, (1,))], {"t": 2})
-    assert safe(losses) == [1, 2, 3]
+    assert safe(foresee(cluster(), quorum(), [topic(-1, (1,))], {"t": 2})) == [1, 2, 3]
+
+
+def test_a_partition_that_cannot_be_written_still_needs_a_replica_to_read_from():
+    assert safe(foresee(cluster(), quorum(), [topic(1, (1,))], {"t": 2})) == [2, 3]
+    assert safe(foresee(cluster(), quorum(), [topic(1, (1,))], {}, full={1})) == [2, 3]
+    assert safe(foresee(cluster(), quorum(), [topic(1, (1, 2))], {}, full={1, 2})) == [1, 2, 3]
 
 
 def test_the_clock_that_differs_from_most_is_reported_whoever_leads():

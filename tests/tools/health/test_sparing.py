@@ -6,7 +6,7 @@ import pytest
 
 from pegel_deploy.install import Node, can_spare
 from pegel_tools.health.losses import foresee
-from pegel_tools.health.sparing import running_nodes, sparing
+from pegel_tools.health.sparing import spare_nodes
 from tests.tools.health.descriptions import cluster, quorum, topic, voter
 
 
@@ -19,11 +19,15 @@ from tests.tools.health.descriptions import cluster, quorum, topic, voter
         ((1, 2, 3), (1, 2, 3), 2, True, ""),
         ((2, 3), (2, 3), 2, True, ""),
         ((1,), (1,), 2, True, "the only replica of t"),
+        ((1, 2, 3), (1,), 2, False, "the last in-sync replica of t"),
+        ((1, 2), (1,), 2, False, "the last in-sync replica of t"),
+        ((2, 1, 3), (2,), 2, True, ""),
+        ((1, 2, 3), (1, 2), 3, True, ""),
     ],
 )
 def test_a_node_is_needed_if_writes_would_stop(replicas, isr, minimum, expected, why):
     losses = foresee(cluster(), quorum(), [topic(isr[0], isr, replicas)], {"t": minimum})
-    answers = [sparing(loss) for loss in losses]
+    answers = spare_nodes(cluster(), quorum(), losses)
     assert (answers[0].can_spare, bool(answers[0].why)) == (expected, bool(why))
     assert why in answers[0].why
     health = {"health": "healthy", "spare": [asdict(answer) for answer in answers]}
@@ -31,11 +35,20 @@ def test_a_node_is_needed_if_writes_would_stop(replicas, isr, minimum, expected,
 
 
 def test_the_last_majority_is_needed_and_a_node_that_is_down_is_not():
-    losses = foresee(cluster(3), quorum(voter(1), voter(2), voter(3, heard=0)), [], {})
-    health = {"spare": [asdict(sparing(loss)) for loss in losses]}
+    state = cluster(3), quorum(voter(1), voter(2), voter(3, heard=0))
+    health = {"spare": [asdict(one) for one in spare_nodes(*state, foresee(*state, [], {}))]}
     spared = [can_spare(Node("", {"node.id": node}), health) for node in "123"]
     assert spared == [False, False, True]
     assert not can_spare(Node("", {"node.id": "3"}), {"health": "healthy", "spare": None})
+
+
+def test_only_a_node_that_is_down_is_spared_while_a_check_fails():
+    answers = spare_nodes(cluster(4, brokers=4), quorum(), None)
+    assert [one.node for one in answers if one.can_spare] == [4]
+
+
+def running_nodes(cluster, quorum, *fenced_but_running):
+    return {one.node for one in spare_nodes(cluster, quorum, [], fenced_but_running) if one.running}
 
 
 def test_a_node_runs_while_its_broker_or_its_controller_does():
@@ -43,3 +56,4 @@ def test_a_node_runs_while_its_broker_or_its_controller_does():
     assert running_nodes(cluster(3), quorum()) == {1, 2, 3}
     assert running_nodes(cluster(), silent) == {1, 2, 3}
     assert running_nodes(cluster(3), silent) == {1, 2}
+    assert running_nodes(cluster(3, 4, brokers=4), silent, 4) == {1, 2, 4}

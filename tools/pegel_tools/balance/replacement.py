@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+from pegel.admin.types import ClusterDescription, QuorumDescription
+from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted
 from pegel_tools.balance.model import BrokerLoad, PartitionLoad, PlanError
 from pegel_tools.balance.planner import beyond_repair
@@ -95,6 +97,32 @@ def next_voter(lost: int, voters: Collection[int], spares: Sequence[str]) -> str
     if len(spares) > 1:
         raise PlanError(f"choose who gets the vote of node {lost}: --voter {' or '.join(spares)}")
     return spares[0]
+
+
+def check_successor(
+    node: int,
+    host: str,
+    port: int,
+    lost: int,
+    cluster: ClusterDescription,
+    quorum: QuorumDescription,
+) -> None:
+    """Raise a PlanError if the cluster knows that this controller cannot get the vote of ``lost``.
+
+    The controller may have the address of the lost node, but not its id.
+    """
+    address = write_address(host, port)
+    if node in {voter.node_id for voter in quorum.voters}:
+        raise PlanError(f"--voter: node {node} is a voter already; give the new controller's id")
+    for voter in quorum.voters:
+        if voter.address == address and voter.node_id != lost:
+            raise PlanError(f"--voter: {address} is the address of voter {voter.node_id}")
+    for broker in cluster.brokers:
+        if (broker.host, broker.port) == (host, port) and broker.node_id != lost:
+            raise PlanError(
+                f"--voter: {address} is where clients reach broker {broker.node_id}; give the "
+                "address of the new controller's controller.listener"
+            )
 
 
 def _listed(nodes: Collection[int]) -> str:

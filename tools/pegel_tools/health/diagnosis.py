@@ -37,6 +37,7 @@ from pegel_tools.health.explain import (
 )
 from pegel_tools.health.explain_group import Finding, explain_group
 from pegel_tools.health.extensions import GroupDiagnosis
+from pegel_tools.health.fenced import fenced_but_running
 from pegel_tools.health.health import is_full, loss_problems, rack_loss_problems
 from pegel_tools.health.losses import Loss
 from pegel_tools.health.lost_members import NO_ACTIVITY
@@ -55,7 +56,7 @@ from pegel_tools.health.reading import (
     reserved_bytes,
 )
 from pegel_tools.health.rebuilds import Rebuild
-from pegel_tools.health.sparing import Sparing, sparing
+from pegel_tools.health.sparing import Sparing, spare_nodes
 from pegel_tools.health.unchecked import Gaps
 from pegel_tools.health.verdict import HealthVerdict, judge_in_steps
 
@@ -252,12 +253,15 @@ class Examination:
     ``losses``: what the loss of each live node would stop; None if unknown.
 
     ``rack_losses``: the same for each rack, if there are several.
+
+    ``spare``: for each node, whether it may be stopped or removed; None if that is unknown.
     """
 
     problems: list[Problem]
     losses: list[Loss] | None = None
     verdict: HealthVerdict | None = None
     rack_losses: Sequence[Loss] = ()
+    spare: list[Sparing] | None = None
 
     @property
     def unchecked(self) -> list[Mapping[str, object]]:
@@ -270,11 +274,6 @@ class Examination:
         if self.losses is None:
             return None
         return [loss.node_id for loss in self.losses if not loss.stops_something]
-
-    @property
-    def spare(self) -> list[Sparing] | None:
-        """For each node that the cluster relies on, whether it may be stopped; None if unknown."""
-        return None if self.losses is None else [sparing(loss) for loss in self.losses]
 
     @property
     def can_lose_racks(self) -> list[str] | None:
@@ -293,8 +292,12 @@ async def find_all_problems(client: AsyncClient, timeout: float) -> list[Problem
     return (await examine(client, timeout)).problems
 
 
-async def examine(client: AsyncClient, timeout: float) -> Examination:
+async def examine(client: AsyncClient, timeout: float, *, ask_fenced: bool = False) -> Examination:
     """Find out what is wrong with the cluster, and which nodes it can afford to lose now.
+
+    Args:
+        ask_fenced: find out whether fenced brokers run, which takes seconds if a host is silent.
+            Only ``Sparing.running`` depends on that.
 
     Raises:
         PegelError: the cluster does not respond.
@@ -303,18 +306,18 @@ async def examine(client: AsyncClient, timeout: float) -> Examination:
     # Each step goes through all partitions, and the live page runs on a node's event loop.
     await asyncio.sleep(0)
     verdict = await completed(judge_in_steps(facts))
-    if not facts.can_foresee:
-        return _examined(verdict)
-    await asyncio.sleep(0)
-    losses = facts.losses()
-    await asyncio.sleep(0)
-    return _examined(verdict, losses, facts.losses(by_rack=True))
-
-
-def _examined(
-    verdict: HealthVerdict, losses: list[Loss] | None = None, rack_losses: Sequence[Loss] = ()
-) -> Examination:
+    losses, rack_losses, spare = None, [], None
+    if facts.can_foresee:
+        await asyncio.sleep(0)
+        losses = facts.losses()
+        await asyncio.sleep(0)
+        rack_losses = facts.losses(by_rack=True)
+    if facts.can_foresee or (facts.undecided is None and facts.quorum is not None):
+        running: set[int] = set()
+        if ask_fenced:
+            running = await fenced_but_running(client, facts.cluster, facts.quorum, timeout / 3)
+        spare = spare_nodes(facts.cluster, facts.quorum, losses, running)
     problems = list(verdict.problems)
     if verdict.health in {Health.HEALTHY, Health.UNKNOWN}:
         problems = [*(loss_problems(losses or ()) or rack_loss_problems(rack_losses)), *problems]
-    return Examination(worst_first(problems), losses, verdict, rack_losses)
+    return Examination(worst_first(problems), losses, verdict, rack_losses, spare)

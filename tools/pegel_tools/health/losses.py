@@ -36,6 +36,8 @@ class Loss:
     could no longer be written. ``by_design``: topics with too few replicas to survive any loss,
     however healthy the cluster is; ``quorum_by_design``: the same for clusters with one or two
     controllers. ``needs_all``: those of ``by_design`` that have several replicas, and how many.
+    ``unreadable``: topics in which a partition cannot be written even now, and would lose its last
+    in-sync replica.
     """
 
     node_id: int
@@ -45,10 +47,12 @@ class Loss:
     by_design: list[str] = field(default_factory=list)
     rack: str = ""
     needs_all: dict[str, int] = field(default_factory=dict, compare=False)
+    unreadable: list[str] = field(default_factory=list)
 
     @property
     def stops_something(self) -> bool:
-        return self.quorum or self.quorum_by_design or bool(self.topics or self.by_design)
+        topics = self.topics or self.by_design or self.unreadable
+        return self.quorum or self.quorum_by_design or bool(topics)
 
     @property
     def is_avoidable(self) -> bool:
@@ -148,7 +152,15 @@ def foresee(
         for p in topic.partitions:
             needed = max(1, min(wanted, len(p.replicas)))
             in_sync = [replica for replica in p.isr if replica in live]
-            if p.leader not in live or len(in_sync) < needed or set(in_sync) <= set(full):
+            if p.leader not in live or not in_sync:
+                continue
+            if len(in_sync) < needed or set(in_sync) <= set(full):
+                # Writes have stopped, but consumers still read.
+                if in_sync[0] in failure_of:
+                    loss, gone = failures[failure_of[in_sync[0]]]
+                    stopped = loss.unreadable if len(p.replicas) > 1 else loss.by_design
+                    if gone.issuperset(in_sync) and topic.name not in stopped[-1:]:
+                        stopped.append(topic.name)
                 continue
             for place in sorted(
                 {failure_of[r] for r in in_sync if r in failure_of} | {*successors}

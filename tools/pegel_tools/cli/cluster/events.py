@@ -100,9 +100,9 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     topic whose min.insync.replicas equals its number of replicas, which cannot be written while one
     is missing. In every state, --json lists the nodes and the racks that could fail now, one at a
     time, without stopping anything ("can_lose", "can_lose_racks"), and says
-    whether each node may be stopped for a restart ("spare"). Events of the last five seconds may be
-    missing. If a node is only a controller, a disk that hangs is noticed only when the metadata
-    changes. Whatever could not be checked is named, in --json under "unchecked".
+    whether each node runs, and may be stopped for a restart ("spare"). Events of the last five
+    seconds may be missing. If a node is only a controller, a disk that hangs is noticed only when
+    the metadata changes. Whatever could not be checked is named, in --json under "unchecked".
 
     \b
     0  healthy
@@ -130,7 +130,7 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
         nonlocal found, refused
         try:
             async with connect(bootstrap, timeout) as client:
-                found = await examine(client, timeout)
+                found = await examine(client, timeout, ask_fenced=as_json)
         except PegelError as error:
             if isinstance(error, AuthorizationError | AuthenticationError) or is_shut_out(error):
                 refused = one_line(error)

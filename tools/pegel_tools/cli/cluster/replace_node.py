@@ -21,14 +21,13 @@ from pegel_tools.cli.shared.value_types import NODE
 from pegel_tools.cli.shared.vocabulary import preview_options
 from pegel_tools.health.local_nodes import local_nodes
 from pegel_tools.health.losses import SILENT_MS
-from pegel_tools.health.sparing import running_nodes
 
 if TYPE_CHECKING:
     from pegel import AsyncClient
 
 _LOOK_INTERVAL = 0.25
-# A voter that has just died counts as responding for a while.
-_LOOKS = round((SILENT_MS / 1000 + 1) / _LOOK_INTERVAL)
+# Seconds for which a node that has just died may still count as running.
+_SETTLING_TIME = SILENT_MS / 1000 + 1
 _CONNECT_TIMEOUT = 2.0
 
 
@@ -67,7 +66,12 @@ async def replace(
     """
     from pegel_tools.balance.execution import look
     from pegel_tools.balance.planner import plan
-    from pegel_tools.balance.replacement import check_replaceable, lost_node, next_voter
+    from pegel_tools.balance.replacement import (
+        check_replaceable,
+        check_successor,
+        lost_node,
+        next_voter,
+    )
     from pegel_tools.dry_run.rights import check_move_rights
 
     if voter is not None:
@@ -77,20 +81,29 @@ async def replace(
         running = await _running(client, timeout)
         quorum = await admin.describe_quorum(timeout=timeout)
         found = await look(admin, timeout)
-        here = local_nodes((await admin.describe_cluster(timeout=timeout)).cluster_id)
+        cluster = await admin.describe_cluster(timeout=timeout)
+        here = local_nodes(cluster.cluster_id)
         voters = [v.node_id for v in quorum.voters]
         lost = lost_node(node, found.brokers, voters, set(voters) - running, running)
         check_replaceable(lost, found.brokers, found.partitions)
         local = [one for one in here.yet_to_vote(voters) if here.pid(parse_controller(one)[0])]
         successor = next_voter(lost, voters, [voter] if voter else local)
+        if successor is not None:
+            check_successor(*parse_controller(successor), lost, cluster, quorum)
+        elif voter is not None and parse_controller(voter)[0] not in voters:
+            echo(f"--voter is not used: no controller has to take the place of node {lost}")
         leaving = [b.node_id for b in found.brokers if b.node_id == lost]  # none for an arbiter
         planned = plan(found.brokers, found.partitions, leaving=leaving, balance=False)
         if not execute:
             await check_move_rights(client, timeout)
+            if successor is not None:
+                await _check_listening(successor)
             if planned.moves:
                 show_plan(planned, found, show_all=False, as_json=False)
             vote = f", and {successor} would get its vote" if successor else ""
             echo(f"node {lost} would be removed{vote}")
+            if successor is not None and voter is not None:
+                echo("that port is open; the controller's id is checked when it gets the vote")
             return
 
         echo(f"replacing node {lost}")
@@ -117,32 +130,36 @@ async def replace(
 
 
 async def _running(client: AsyncClient, timeout: float) -> set[int]:
-    """The nodes that run, including those whose broker is fenced because its disk has stalled."""
-    from pegel.monitoring.reasons import Reason
-    from pegel_tools.health.collector import collect
+    """The nodes that health's ``spare`` has as running. The rest of health needs more rights."""
+    from pegel_tools.health.fenced import fenced_but_running
+    from pegel_tools.health.sparing import spare_nodes
 
-    for _ in range(_LOOKS):
+    now = asyncio.get_running_loop().time
+    settled_at = now() + _SETTLING_TIME
+    while True:
+        is_last = now() >= settled_at
         cluster = await client.admin.describe_cluster(timeout=timeout)
-        running = running_nodes(cluster, await client.admin.describe_quorum(timeout=timeout))
-        fenced = [broker for broker in cluster.brokers if broker.fenced]
-        if not any(broker.node_id in running for broker in fenced):
-            break
+        quorum = await client.admin.describe_quorum(timeout=timeout)
+        fenced = await fenced_but_running(client, cluster, quorum, timeout / 3)
+        running = {one.node for one in spare_nodes(cluster, quorum, None, fenced) if one.running}
+        if is_last or not any(b.fenced and b.node_id in running for b in cluster.brokers):
+            return running
         await asyncio.sleep(_LOOK_INTERVAL)
-    # An open port alone proves nothing: another node may have the address by now.
-    listening = [b.node_id for b in fenced if await _listens(b.host, b.port)]
-    if listening:
-        reasons = (await collect(client, timeout)).fenced_for
-        running.update(node for node in listening if reasons.get(node) == Reason.DISK_STALLED)
-    return running
 
 
-async def _listens(host: str, port: int) -> bool:
+async def _check_listening(controller: str) -> None:
+    """Fail unless the port is open. Only other controllers can ask a controller for its id."""
+    from pegel.errors import in_words
     from pegel.runtime.network import RealNetwork
 
+    _, host, port = parse_controller(controller)
     try:
         async with asyncio.timeout(_CONNECT_TIMEOUT):
             transport, _ = await RealNetwork().connect(asyncio.Protocol, host, port)
-    except OSError:
-        return False
+    except OSError as error:
+        why = "no response" if isinstance(error, TimeoutError) else in_words(error)
+        fail(
+            f"controller {controller} cannot be reached from here ({why}): start it, or correct "
+            "--voter"
+        )
     transport.close()
-    return True
