@@ -24,7 +24,7 @@ from typing import Any
 from dev.fuzz import key_table
 from kernel_build import compile_kernel, find_compiler
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header, write_header
-from pegel.protocol.record_batch.kernel import UNLIMITED, reference
+from pegel.protocol.record_batch.kernel import DETAILS, GAPS, UNLIMITED, reference
 from pegel.protocol.record_batch.varint import encode as varint
 
 SANITIZERS = ("-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-g")
@@ -100,6 +100,18 @@ class _Writer:
         return batch
 
 
+def _index_arguments(random: Random, run: reference.Run) -> tuple[Any, ...]:
+    """Return the arguments for indexing a run, which may end beyond what an index can address."""
+    origin = run.start - random.choice((0, 0, 70, 2**20, 2**31 - 200))
+    base_offset = max(0, run.base_offset - random.choice((0, 0, 9, 2**31 - 5)))
+    interval = random.choice((0, 0, 100, 300, 4_096, 2**31 - 1))
+    indexed = run.start - random.choice((0, 0, 61, 300, 5_000))
+    times = (-1, run.oldest_ms, run.newest_ms, (run.oldest_ms + run.newest_ms) // 2)
+    indexed_ms, newest_ms = sorted(random.choices(times, k=2))
+    newest = newest_ms, random.randrange(9)
+    return bytes(run.details), origin, base_offset, interval, indexed, *newest, indexed_ms
+
+
 def calls(seed: int) -> Iterator[Call]:
     """Yield the names and arguments of some calls, for one series of batches."""
     random = Random(seed)
@@ -122,6 +134,8 @@ def calls(seed: int) -> Iterator[Call]:
         origin, options = random.choice((0, 4_096, 2**62)), random.randrange(8)
         limits = limit(near), limit(random.randrange(9))
         yield "scan", (data, origin, origin + at, limit(origin + stop), *limits, options)
+        if run := reference.scan(data, origin, origin + at, UNLIMITED, *limits, GAPS | DETAILS):
+            yield "index_batches", _index_arguments(random, run)
         yield "list_keys", (data, at, limit(stop), *limits)
         section = data[start + HEADER_SIZE : start + len(batch)]
         at = random.choice((0,) * 9 + (random.randint(0, len(section) + 1),))

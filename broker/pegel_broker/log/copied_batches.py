@@ -8,6 +8,7 @@ from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.kernel import CHECKSUMS, DETAILS, GAPS, UNLIMITED, Run, scan
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import Buffer
+from pegel_broker.log.segments.runs import header_at
 from pegel_broker.log.state import LogState
 from pegel_broker.log.write.beginning import may_begin_at
 
@@ -32,7 +33,7 @@ def check_copied_batches(records: Buffer, state: LogState, most: int) -> tuple[l
         if run.base_offset > next_offset:
             gaps = True
         elif run.base_offset < next_offset and (
-            runs or not may_begin_at(state, run.base_offset, run.next_offsets[0])
+            runs or not may_begin_at(state, run.base_offset, header_at(run, run.start).next_offset)
         ):
             raise LogError(
                 ErrorCode.OFFSET_OUT_OF_RANGE,

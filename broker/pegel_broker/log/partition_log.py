@@ -41,7 +41,7 @@ from pegel_broker.log.read.timestamp_lookup import find_newest, find_time
 from pegel_broker.log.results import AppendResult, Buffer, FindAborted, ReadResult, TimestampOffset
 from pegel_broker.log.segments.index import MAX_RELATIVE_OFFSET
 from pegel_broker.log.segments.rewriting import SegmentWriter
-from pegel_broker.log.segments.runs import header_at, part_of
+from pegel_broker.log.segments.runs import first_ms, header_at, part_of
 from pegel_broker.log.segments.segment import Segment
 from pegel_broker.log.state import Damage, LogState, Truncation
 from pegel_broker.log.validation import (
@@ -501,7 +501,7 @@ class PartitionLog:
         """Add a run to the active segment's index, the leader epochs and the producer state."""
         state, segment = self.state, self._segments.all[-1]
         if not segment.size:
-            segment.first_timestamp = run.newest_so_far[0]
+            segment.first_timestamp = first_ms(run)
         index = segment.index
         assert index is not None
         index.add(run, segment.base_offset, segment.size, state.config.index_interval_bytes)
@@ -544,7 +544,7 @@ class PartitionLog:
         grown = segment.size + run.end - run.start
         if grown > config.roll_bytes or grown > self._directory.space.segment_bytes_max:
             return True
-        first = segment.first_timestamp if segment.size else run.newest_so_far[0]
+        first = segment.first_timestamp if segment.size else first_ms(run)
         age = run.newest_ms - first if first >= 0 else 0
         if first < 0 or run.oldest_ms < 0:  # Without timestamps, the broker's clock gives the age.
             age = max(age, now_ms - segment.created_ms)

@@ -3,16 +3,11 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from collections.abc import Sequence
 from struct import Struct
 
-from pegel.protocol.record_batch.kernel import Run
-from pegel_broker.log.segments.index import (
-    OFFSET_ENTRY,
-    TIME_ENTRY,
-    SegmentIndex,
-    last_time_entry,
-    offset_entries_below,
-)
+from pegel.protocol.record_batch.kernel import OFFSET_ENTRY, TIME_ENTRY, Run, details_of
+from pegel_broker.log.segments.index import SegmentIndex, last_time_entry, offset_entries_below
 
 # An offset index that lacks more than this many entries at its end makes lookups too slow.
 MISSING_ENTRIES_MAX = 256
@@ -48,13 +43,14 @@ class IndexCheck:
 
     def _offsets_agree(self, run: Run) -> bool:
         """Whether each entry names the last offset and the position of a later batch."""
+        starts, next_offsets, _ = details_of(run.details)
         number = -1
         while (entry := _entry(OFFSET_ENTRY, self._offsets, self._offsets_at)) is not None:
             next_offset, position = self._base_offset + entry[0] + 1, entry[1]
             if next_offset > run.next_offset and position >= run.end:
                 break
-            number = _batch_ending_at(run, next_offset, number + 1)
-            if number < 0 or run.starts[number] != position:
+            number = _batch_ending_at(next_offsets, next_offset, number + 1)
+            if number < 0 or starts[number] != position:
                 return False
             self._offsets_at += OFFSET_ENTRY.size
             self._covered = entry[0] + 1
@@ -65,15 +61,16 @@ class IndexCheck:
 
         ``earlier_ms`` is the largest timestamp before the run.
         """
+        _, next_offsets, newest_so_far = details_of(run.details)
         number = -1
         while (entry := _entry(TIME_ENTRY, self._times, self._times_at)) is not None:
             timestamp, next_offset = entry[0], self._base_offset + entry[1] + 1
             if next_offset > run.next_offset:
                 break
-            number = _batch_ending_at(run, next_offset, number + 1)
-            if number < 0 or run.newest_so_far[number] != timestamp or timestamp <= earlier_ms:
+            number = _batch_ending_at(next_offsets, next_offset, number + 1)
+            if number < 0 or newest_so_far[number] != timestamp or timestamp <= earlier_ms:
                 return False
-            if number and run.newest_so_far[number - 1] == timestamp:
+            if number and newest_so_far[number - 1] == timestamp:
                 return False
             self._times_at += TIME_ENTRY.size
         return True
@@ -97,10 +94,10 @@ class IndexCheck:
         )
 
 
-def _batch_ending_at(run: Run, next_offset: int, first: int) -> int:
+def _batch_ending_at(next_offsets: Sequence[int], next_offset: int, first: int) -> int:
     """Return the number of the batch before ``next_offset``, searching from ``first``, or -1."""
-    number = bisect_left(run.next_offsets, next_offset, first)
-    return number if number < run.batches and run.next_offsets[number] == next_offset else -1
+    number = bisect_left(next_offsets, next_offset, first)
+    return number if number < len(next_offsets) and next_offsets[number] == next_offset else -1
 
 
 def _entry(layout: Struct, entries: bytes, at: int) -> tuple[int, int] | None:

@@ -8,17 +8,12 @@ from __future__ import annotations
 from contextlib import closing
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
-from pegel.protocol.record_batch.kernel import Run
+from pegel.protocol.record_batch.kernel import OFFSET_ENTRY, Run
 from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.segments import recovery
-from pegel_broker.log.segments.index import (
-    OFFSET_ENTRY,
-    OFFSET_ENTRY_SIZE,
-    TIME_ENTRY_SIZE,
-    last_time_entry,
-)
+from pegel_broker.log.segments.index import OFFSET_ENTRY_SIZE, TIME_ENTRY_SIZE, last_time_entry
 from pegel_broker.log.segments.index_lookup import has_time, indexed_batch, indexed_position
 from pegel_broker.log.segments.segment import Segment
 

@@ -9,7 +9,7 @@ from functools import partial
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.control import read_marker
-from pegel.protocol.record_batch.kernel import Run
+from pegel.protocol.record_batch.kernel import Run, details_of
 from pegel.runtime.disk import Disk
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.phases import DirectoryEntries, Phases
@@ -113,7 +113,8 @@ class ProducerReplay:
         """
         if run.next_offset <= self._next_offset:
             return
-        if applied := bisect_right(run.next_offsets, self._next_offset):
+        _, next_offsets, _ = details_of(run.details)
+        if applied := bisect_right(next_offsets, self._next_offset):
             run = part_of(run, applied, run.batches - applied)
         for position in batches_to_apply(run):
             header = header_at(run, position)
@@ -202,7 +203,7 @@ class ProducerReplay:
         headers: dict[int, list[BatchHeader]] = {}
 
         def collect(_: Segment, _read: recovery.Reader, run: Run) -> None:
-            for position in run.starts:
+            for position in details_of(run.details)[0]:
                 header = header_at(run, position)
                 headers.setdefault(header.producer_id, []).append(header)
 

@@ -20,7 +20,7 @@ from pegel.protocol.record_batch.batch import (
     read_header,
 )
 from pegel.protocol.record_batch.compression import Buffer
-from pegel.protocol.record_batch.kernel import GAPS, UNLIMITED, Run, scan
+from pegel.protocol.record_batch.kernel import DETAIL, GAPS, UNLIMITED, Run, scan
 from pegel.runtime.checksum import crc32c
 
 
@@ -134,9 +134,7 @@ class BatchCursor:
             leader_epoch=self.leader_epoch,
             oldest_ms=newest_ms,
             newest_ms=newest_ms,
-            starts=[position],
-            next_offsets=[self.next_offset],
-            newest_so_far=[newest_ms],
+            details=bytearray(DETAIL.pack(position, self.next_offset, newest_ms)),
             producers={self.producer_id: [[position]]} if self.producer_id >= 0 else {},
         )
 

@@ -10,19 +10,16 @@ from __future__ import annotations
 
 import copy
 import operator
-import struct
-from bisect import bisect_left, bisect_right
+from bisect import bisect_left
 from collections.abc import Callable
 from typing import Final
 
 from pegel.protocol.mypyc_support import mypyc_attr
-from pegel.protocol.record_batch.kernel import Run
+from pegel.protocol.record_batch.kernel import OFFSET_ENTRY, TIME_ENTRY, Run, index_batches
 from pegel_broker.log.columns import column, ordered_prefix
 
 Buffer = bytes | bytearray | memoryview
 
-OFFSET_ENTRY = struct.Struct(">ii")
-TIME_ENTRY = struct.Struct(">qi")
 OFFSET_ENTRY_SIZE: Final = 8
 TIME_ENTRY_SIZE: Final = 12
 MAX_RELATIVE_OFFSET: Final = 2**31 - 1
@@ -206,31 +203,27 @@ class SegmentIndex:
     def add(self, run: Run, base_offset: int, position: int, interval: int) -> None:
         """Add a run with details, which is at ``position`` in the segment from ``base_offset``.
 
-        As in Kafka, a batch gets an entry if it begins more than ``interval`` bytes after the
-        batch of the previous entry.
+        ``interval`` is the least number of bytes between two batches with entries.
         """
-        indexed = run.start - self.bytes_since_entry
-        while run.last - indexed > interval:
-            number = bisect_right(run.starts, indexed + interval)
-            indexed = run.starts[number]
-            relative = run.next_offsets[number] - 1 - base_offset
-            self.offsets += OFFSET_ENTRY.pack(relative, position + indexed - run.start)
-            self._raise_max_timestamp(run, run.newest_so_far[number], base_offset)
-            self.add_time_entry()
-        self._raise_max_timestamp(run, run.newest_ms, base_offset)
+        offsets, times, indexed, self.max_timestamp, self.max_timestamp_offset = index_batches(
+            run.details,
+            run.start - position,
+            base_offset,
+            interval,
+            run.start - self.bytes_since_entry,
+            self.max_timestamp,
+            self.max_timestamp_offset,
+            last_time_entry(self.times)[0],
+        )
+        if offsets:
+            self.offsets += offsets
+            self.times += times
         self.bytes_since_entry = run.end - indexed
-
-    def _raise_max_timestamp(self, run: Run, timestamp: int, base_offset: int) -> None:
-        """Note that the run has reached ``timestamp``, unless the segment has a later one."""
-        if timestamp > self.max_timestamp:
-            first = bisect_left(run.newest_so_far, timestamp)
-            self.max_timestamp = timestamp
-            self.max_timestamp_offset = run.next_offsets[first] - 1 - base_offset
 
     def add_time_entry(self) -> None:
         """Add a time index entry for the largest timestamp so far, unless that entry exists.
 
-        This is also called whenever the index is saved to its files.
+        This is called whenever the index is saved to its files.
         """
         if self.max_timestamp > last_time_entry(self.times)[0]:
             self.times += TIME_ENTRY.pack(self.max_timestamp, self.max_timestamp_offset)

@@ -14,11 +14,10 @@ from contextlib import closing
 from functools import partial
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, MAGIC, BatchHeader, read_header
+from pegel.protocol.record_batch.kernel import OFFSET_ENTRY, TIME_ENTRY
 from pegel.runtime.disk import Disk
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.segments.index import (
-    OFFSET_ENTRY,
-    TIME_ENTRY,
     find_indexed_byte,
     find_position,
     find_time,

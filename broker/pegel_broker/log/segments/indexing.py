@@ -9,17 +9,12 @@ import logging
 from collections.abc import Callable
 from typing import NamedTuple
 
-from pegel.protocol.record_batch.kernel import Run
+from pegel.protocol.record_batch.kernel import OFFSET_ENTRY, Run
 from pegel.runtime.disk import Disk
 from pegel.runtime.log_events import Event
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.segments import recovery
-from pegel_broker.log.segments.index import (
-    OFFSET_ENTRY,
-    OFFSET_ENTRY_SIZE,
-    SegmentIndex,
-    last_time_entry,
-)
+from pegel_broker.log.segments.index import OFFSET_ENTRY_SIZE, SegmentIndex, last_time_entry
 from pegel_broker.log.segments.index_lookup import has_time, indexed_batch
 from pegel_broker.log.segments.segment import Segment, read_if_there
 

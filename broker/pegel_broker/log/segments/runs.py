@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pegel.protocol.record_batch.batch import BatchHeader, read_header
-from pegel.protocol.record_batch.kernel import DETAILS, GAPS, UNLIMITED, Run, scan
+from pegel.protocol.record_batch.kernel import DETAIL, DETAILS, GAPS, UNLIMITED, Run, scan
 
 
 def header_at(run: Run, position: int) -> BatchHeader:
@@ -11,9 +11,21 @@ def header_at(run: Run, position: int) -> BatchHeader:
     return read_header(run.data, position - run.origin)
 
 
+def detail_of(run: Run, number: int) -> tuple[int, int, int]:
+    """Return the ``DETAIL`` of the batch with this number, in a run with details."""
+    start, next_offset, newest_so_far = DETAIL.unpack_from(run.details, number * DETAIL.size)
+    return start, next_offset, newest_so_far
+
+
+def first_ms(run: Run) -> int:
+    """Return the ``newest_ms`` of the first batch, in a run with details."""
+    return detail_of(run, 0)[2]
+
+
 def part_of(run: Run, first: int, count: int) -> Run:
     """Return ``count`` batches of a run with details, from the batch with number ``first`` on."""
-    part = scan(run.data, run.origin, run.starts[first], run.end, UNLIMITED, count, GAPS | DETAILS)
+    start, _, _ = detail_of(run, first)
+    part = scan(run.data, run.origin, start, run.end, UNLIMITED, count, GAPS | DETAILS)
     assert part is not None
     return part
 
@@ -23,4 +35,4 @@ def offset_before_last(run: Run, before_run: int) -> int:
 
     That is ``before_run`` for a single batch. Without details, ``before_run`` is a lower bound.
     """
-    return run.next_offsets[-2] if len(run.next_offsets) > 1 else before_run
+    return detail_of(run, run.batches - 2)[1] if run.details and run.batches > 1 else before_run

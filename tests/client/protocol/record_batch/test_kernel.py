@@ -48,8 +48,10 @@ def test_the_comparison_reaches_valid_input_and_every_kind_of_error():
             result, _ = outcome(getattr(reference, name), *arguments)
             seen[result if isinstance(result, str) else (name, bool(result))] += 1
     assert min(seen[name, found] for name in ("scan", "list_keys") for found in (True, False)) > 500
+    assert seen["index_batches", True] > 500
     assert {one for one in seen if isinstance(one, str)} == {
         "ends early",
+        "an index entry is out of range",
         "a number is out of range",
         "an offset is outside its batch",
         "a key has a negative length",
@@ -107,9 +109,21 @@ def test_a_series_ends_with_its_epoch_or_when_timestamps_fall(either):
         for n, (producer_id, epoch, time) in enumerate(written)
     )
     run = either.scan(data, 0, 0, UNLIMITED, UNLIMITED, UNLIMITED, CHECKSUMS | DETAILS)
-    at = run.starts
+    at, _, newest_so_far = kernel.details_of(run.details)
     assert run.producers == {7: [[at[0], at[2]], [at[3]], [at[4], at[5]]], 8: [[at[1]]]}
-    assert (run.oldest_ms, run.newest_so_far) == (1, [5, 5, 5, 5, 6, 9, 9])
+    assert (run.oldest_ms, list(newest_so_far)) == (1, [5, 5, 5, 5, 6, 9, 9])
+
+
+def test_index_entries_follow_the_interval_and_the_largest_timestamp(either):
+    times = 5, 7, 7, 6, 3, 2, 4, 9
+    data = b"".join(batch(base_offset=100 + n, timestamp=time) for n, time in enumerate(times))
+    size = len(data) // len(times)
+    run = either.scan(data, 0, 0, UNLIMITED, UNLIMITED, UNLIMITED, DETAILS)
+    offsets, timed, *state = either.index_batches(run.details, -1000, 90, size, 0, 6, 4, 6)
+    entries = [(10 + n, 1000 + n * size) for n in (2, 4, 6)]
+    assert list(kernel.OFFSET_ENTRY.iter_unpack(offsets)) == entries
+    assert list(kernel.TIME_ENTRY.iter_unpack(timed)) == [(7, 11)]
+    assert state == [6 * size, 9, 17]
 
 
 @needs_compiler

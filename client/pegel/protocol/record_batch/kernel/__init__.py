@@ -18,25 +18,34 @@ from typing import TYPE_CHECKING
 from pegel.protocol.record_batch.kernel import reference
 from pegel.protocol.record_batch.kernel.reference import (
     CHECKSUMS,
+    DETAIL,
     DETAILS,
     GAPS,
+    OFFSET_ENTRY,
+    TIME_ENTRY,
     UNLIMITED,
     Keys,
     Run,
     WalkedRecord,
+    details_of,
 )
 
 __all__ = [
     "CHECKSUMS",
+    "DETAIL",
     "DETAILS",
     "GAPS",
     "HAS_KERNEL",
+    "OFFSET_ENTRY",
+    "TIME_ENTRY",
     "UNLIMITED",
     "Keys",
     "Run",
     "WalkedRecord",
     "are_latest",
+    "details_of",
     "find_key",
+    "index_batches",
     "list_keys",
     "put_keys",
     "scan",
@@ -74,9 +83,10 @@ _loaded = _load()
 HAS_KERNEL = _loaded is not reference
 
 if TYPE_CHECKING:
-    from pegel.protocol.record_batch.kernel.reference import list_keys, scan, walk
+    from pegel.protocol.record_batch.kernel.reference import index_batches, list_keys, scan, walk
 else:
     list_keys, scan, walk = _loaded.list_keys, _loaded.scan, _loaded.walk
+    index_batches = _loaded.index_batches
 
 if TYPE_CHECKING or not HAS_KERNEL:
     from pegel.protocol.record_batch.kernel.key_table_reference import (

@@ -102,6 +102,15 @@ static bool append_number(PyObject *list, int64_t number) {
     return append(list, PyLong_FromLongLong(number));
 }
 
+static PyObject *new_bytearray(void) { return PyByteArray_FromStringAndSize(NULL, 0); }
+
+static bool append_bytes(PyObject *array, const void *bytes, Py_ssize_t size) {
+    Py_ssize_t before = PyByteArray_Size(array);
+    if (PyByteArray_Resize(array, before + size) < 0) return false;
+    memcpy(PyByteArray_AsString(array) + before, bytes, (size_t)size);
+    return true;
+}
+
 /* Set a field of a new named tuple, and give up the reference. `item` may be NULL after an error. */
 static bool set_field(PyObject *tuple, Py_ssize_t index, PyObject *item) {
     if (item) PyStructSequence_SetItem(tuple, index, item);
@@ -302,13 +311,16 @@ static inline bool has_possible_count(const Header *header) {
 
 /* --- runs of batches --- */
 
-enum { RUN_STARTS = 12, RUN_NEXT_OFFSETS, RUN_NEWEST_SO_FAR, RUN_PRODUCERS, RUN_FIELDS };
+typedef struct {
+    int64_t start, next_offset, newest_so_far;
+} Detail;
+
+enum { RUN_DETAILS = 12, RUN_PRODUCERS, RUN_FIELDS };
 static PyStructSequence_Field run_fields[] = {
     {"data", NULL},         {"origin", NULL},        {"start", NULL},       {"last", NULL},
     {"end", NULL},          {"batches", NULL},       {"records", NULL},     {"base_offset", NULL},
     {"next_offset", NULL},  {"leader_epoch", NULL},  {"oldest_ms", NULL},   {"newest_ms", NULL},
-    {"starts", NULL},       {"next_offsets", NULL},  {"newest_so_far", NULL}, {"producers", NULL},
-    {NULL, NULL},
+    {"details", NULL},      {"producers", NULL},     {NULL, NULL},
 };
 
 typedef struct {
@@ -349,10 +361,8 @@ static bool add_to_series(const Scan *scan, PyObject *producers, const Header *h
 
 /* Fill in the fields of `run` after the first. Return the number of batches, or -1 after an error. */
 static int64_t fill_run(const Scan *scan, PyObject *run) {
-    PyObject *starts, *next_offsets, *newest_so_far, *producers;
-    if (!set_field(run, RUN_STARTS, starts = PyList_New(0)) ||
-        !set_field(run, RUN_NEXT_OFFSETS, next_offsets = PyList_New(0)) ||
-        !set_field(run, RUN_NEWEST_SO_FAR, newest_so_far = PyList_New(0)) ||
+    PyObject *details, *producers;
+    if (!set_field(run, RUN_DETAILS, details = new_bytearray()) ||
         !set_field(run, RUN_PRODUCERS, producers = PyDict_New())) {
         return -1;
     }
@@ -383,8 +393,8 @@ static int64_t fill_run(const Scan *scan, PyObject *run) {
         if (header.newest_ms < oldest_ms) oldest_ms = header.newest_ms;
         if (header.newest_ms > newest_ms) newest_ms = header.newest_ms;
         if (scan->options & DETAILS) {
-            if (!append_number(starts, position) || !append_number(next_offsets, next_offset) ||
-                !append_number(newest_so_far, newest_ms) ||
+            Detail detail = {position, next_offset, newest_ms};
+            if (!append_bytes(details, &detail, sizeof detail) ||
                 (header.producer_id >= 0 && !add_to_series(scan, producers, &header, position))) {
                 return -1;
             }
@@ -394,11 +404,11 @@ static int64_t fill_run(const Scan *scan, PyObject *run) {
         last = position;
         position += header.size;
     }
-    int64_t numbers[RUN_STARTS - 1] = {
+    int64_t numbers[RUN_DETAILS - 1] = {
         scan->origin, scan->start, last,        position,  batches,   records,
         first_offset, next_offset, first_epoch, oldest_ms, newest_ms,
     };
-    for (int i = 1; i < RUN_STARTS; i++) {
+    for (int i = 1; i < RUN_DETAILS; i++) {
         if (!set_field(run, i, PyLong_FromLongLong(numbers[i - 1]))) return -1;
     }
     return batches;
@@ -426,6 +436,74 @@ static PyObject *scan(PyObject *Py_UNUSED(module), PyObject *const *arguments, P
     }
     PyBuffer_Release(&data);
     return unless_empty(run, batches);
+}
+
+/* --- indexes --- */
+
+typedef struct {
+    int64_t origin, base_offset, interval, indexed, newest_ms, newest_offset, indexed_ms;
+    PyObject *offsets, *times;
+} Index;
+
+/* Return `a - b`, or the nearest number that 64 bits can hold. */
+static inline int64_t difference(int64_t a, int64_t b) {
+    int64_t result;
+    if (!__builtin_sub_overflow(a, b, &result)) return result;
+    return b < 0 ? INT64_MAX : INT64_MIN;
+}
+
+/* Append `number` to an index, as `size` bytes in big-endian order. */
+static bool append_field(PyObject *entries, int64_t number, int size) {
+    uint8_t bytes[8];
+    if (size == 4 && (number < INT32_MIN || number > INT32_MAX)) {
+        PyErr_SetString(PyExc_ValueError, "an index entry is out of range");
+        return false;
+    }
+    for (int i = 0; i < size; i++) bytes[i] = (uint8_t)((uint64_t)number >> 8 * (size - 1 - i));
+    return append_bytes(entries, bytes, size);
+}
+
+static bool index_batch(Index *index, const Detail *batch) {
+    int64_t offset = difference(difference(batch->next_offset, 1), index->base_offset);
+    if (batch->newest_so_far > index->newest_ms) {
+        index->newest_ms = batch->newest_so_far;
+        index->newest_offset = offset;
+    }
+    if (difference(batch->start, index->indexed) <= index->interval) return true;
+    index->indexed = batch->start;
+    if (!append_field(index->offsets, offset, 4) ||
+        !append_field(index->offsets, difference(batch->start, index->origin), 4)) {
+        return false;
+    }
+    if (index->newest_ms <= index->indexed_ms) return true;
+    index->indexed_ms = index->newest_ms;
+    return append_field(index->times, index->newest_ms, 8) &&
+           append_field(index->times, index->newest_offset, 4);
+}
+
+static PyObject *index_batches(PyObject *Py_UNUSED(module), PyObject *const *arguments,
+                               Py_ssize_t given) {
+    int64_t n[7];
+    Py_buffer details;
+    if (!read_numbers(arguments, given, 8, n, 7)) return NULL;
+    if (PyObject_GetBuffer(arguments[0], &details, PyBUF_SIMPLE) < 0) return NULL;
+    Index index = {.origin = n[0], .base_offset = n[1], .interval = n[2], .indexed = n[3],
+                   .newest_ms = n[4], .newest_offset = n[5], .indexed_ms = n[6]};
+    bool is_done = (index.offsets = new_bytearray()) && (index.times = new_bytearray());
+    for (size_t at = 0; is_done && at + sizeof(Detail) <= (size_t)details.len; at += sizeof(Detail)) {
+        Detail batch;
+        memcpy(&batch, (const char *)details.buf + at, sizeof batch);
+        is_done = index_batch(&index, &batch);
+    }
+    PyObject *result = NULL;
+    if (is_done) {
+        result = Py_BuildValue("OOLLL", index.offsets, index.times, (long long)index.indexed,
+                               (long long)index.newest_ms, (long long)index.newest_offset);
+    }
+    Py_XDECREF(index.offsets);
+    Py_XDECREF(index.times);
+    PyBuffer_Release(&details);
+    return result;
 }
 
 /* --- keys --- */
@@ -501,7 +579,8 @@ static PyObject *list_keys(PyObject *Py_UNUSED(module), PyObject *const *argumen
 /* --- the module --- */
 
 #define FUNCTION(name) {#name, (PyCFunction)(void (*)(void))name, METH_FASTCALL, NULL}
-static PyMethodDef functions[] = {FUNCTION(walk), FUNCTION(scan), FUNCTION(list_keys), {0}};
+static PyMethodDef functions[] = {
+    FUNCTION(walk), FUNCTION(scan), FUNCTION(index_batches), FUNCTION(list_keys), {0}};
 extern PyMethodDef key_table_functions[]; /* in key_table.c */
 static struct PyModuleDef definition = {
     PyModuleDef_HEAD_INIT, .m_name = "_pegel_kernel", .m_size = -1, .m_methods = functions};

@@ -6,6 +6,10 @@ Tests require the same results and errors from ``kernel.c``, so change both file
 
 from __future__ import annotations
 
+import struct
+from array import array
+from bisect import bisect_left, bisect_right
+from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from pegel.protocol.record_batch.batch import (
@@ -32,6 +36,12 @@ DETAILS: Final = 4
 # The largest position, offset or count, for a limit that the caller does not need.
 UNLIMITED: Final = 2**63 - 1
 
+# An item of ``Run.details``, in this machine's byte order.
+DETAIL: Final = struct.Struct("qqq")
+# The entries of a segment's offset index, and of its time index.
+OFFSET_ENTRY: Final = struct.Struct(">ii")
+TIME_ENTRY: Final = struct.Struct(">qi")
+
 _INT64_MIN: Final = -(2**63)
 _CODEC_MASK: Final = 0x07
 _NULL: Final = 1  # a length of -1, in zigzag encoding
@@ -48,13 +58,13 @@ class Run(NamedTuple):
         data, origin: the bytes that were scanned, and the position of the first of them.
         start, last, end: where the first batch begins, the last one begins, and the last one ends.
         oldest_ms, newest_ms: the smallest and the largest ``BatchHeader.newest_ms``.
-        starts, next_offsets, newest_so_far: for each batch, where it begins, the offset after it,
-            and the run's ``newest_ms`` up to that batch. All three lists are sorted.
+        details: a ``DETAIL`` for each batch, which ``details_of`` explains. They are packed,
+            because an object for each number would cost more than the batch's checksum.
         producers: by producer id, the positions of that producer's batches, in series. Within a
             series, the producer's epoch stays the same, timestamps do not fall, and all batches or
             none are transactional. A control batch is a series by itself.
 
-    The last four attributes are empty without the option ``DETAILS``.
+    The last two attributes are empty without the option ``DETAILS``.
     """
 
     data: Buffer
@@ -69,9 +79,7 @@ class Run(NamedTuple):
     leader_epoch: int
     oldest_ms: int
     newest_ms: int
-    starts: list[int]
-    next_offsets: list[int]
-    newest_so_far: list[int]
+    details: bytearray
     producers: dict[int, list[list[int]]]
 
 
@@ -107,9 +115,7 @@ def scan(
         DETAILS: list the batches and their producers.
     """
     view = memoryview(data)
-    starts: list[int] = []
-    next_offsets: list[int] = []
-    newest_so_far: list[int] = []
+    details: list[int] = []
     producers: dict[int, list[list[int]]] = {}
     previous: dict[int, tuple[int, int, int]] = {}  # by producer id: what its series had last
     batches = records = first_offset = next_offset = first_epoch = 0
@@ -141,11 +147,12 @@ def scan(
             first_offset, first_epoch = base_offset, leader_epoch
         next_offset = base_offset + last_delta + 1
         timestamp = newest_timestamp(attributes, base_timestamp, max_timestamp)
-        oldest_ms, newest_ms = min(oldest_ms, timestamp), max(newest_ms, timestamp)
+        if timestamp < oldest_ms:  # noqa: PLR1730 (a call would take longer)
+            oldest_ms = timestamp
+        if timestamp > newest_ms:  # noqa: PLR1730
+            newest_ms = timestamp
         if options & DETAILS:
-            starts.append(position)
-            next_offsets.append(next_offset)
-            newest_so_far.append(newest_ms)
+            details += position, next_offset, newest_ms
             if producer_id >= 0:
                 this = producer_epoch, attributes & (TRANSACTIONAL | CONTROL), timestamp
                 before, previous[producer_id] = previous.get(producer_id), this
@@ -159,8 +166,68 @@ def scan(
         return None
     return Run(
         data, origin, start, last, position, batches, records, first_offset, next_offset,
-        first_epoch, oldest_ms, newest_ms, starts, next_offsets, newest_so_far, producers,
+        first_epoch, oldest_ms, newest_ms, bytearray(array("q", details)), producers,
     )  # fmt: skip
+
+
+def details_of(details: Buffer) -> tuple[Sequence[int], Sequence[int], Sequence[int]]:
+    """Return three sorted columns with an item for each batch of a run.
+
+    They say where the batch begins, the offset after it, and the run's ``newest_ms`` up to it.
+    """
+    numbers = memoryview(details).cast("q")
+    return numbers[::3], numbers[1::3], numbers[2::3]
+
+
+def index_batches(
+    details: Buffer,
+    origin: int,
+    base_offset: int,
+    interval: int,
+    indexed: int,
+    newest_ms: int,
+    newest_offset: int,
+    indexed_ms: int,
+    /,
+) -> tuple[bytearray, bytearray, int, int, int]:
+    """Compute the index entries for the batches of a run, which ``details`` describes.
+
+    As in Kafka, a batch gets an offset entry if it begins more than ``interval`` bytes after the
+    batch of the previous one. It also gets a time entry if the largest timestamp has grown.
+
+    Returns the offset entries, the time entries, and the next values of ``indexed``, ``newest_ms``
+    and ``newest_offset``.
+
+    Args:
+        origin: the position of the segment's first byte, counted as the run's positions are.
+        base_offset: that of the segment. The entries' offsets are relative to it.
+        indexed: the position of the batch with the previous offset entry, counted likewise.
+        newest_ms: the segment's largest timestamp before the run.
+        newest_offset: the relative last offset of the first batch with that timestamp.
+        indexed_ms: the timestamp of the previous time entry.
+
+    Raises:
+        ValueError: an offset or a position does not fit into its entry.
+    """
+    starts, next_offsets, newest_so_far = details_of(details)
+    offsets, times, number = bytearray(), bytearray(), -1
+    while number < len(starts) - 1:
+        # The last round may stop at the last batch only for the timestamps before it.
+        number = bisect_right(starts, indexed + interval, number + 1, len(starts) - 1)
+        if newest_so_far[number] > newest_ms:
+            newest_ms = newest_so_far[number]
+            newest_offset = next_offsets[bisect_left(newest_so_far, newest_ms)] - 1 - base_offset
+        if starts[number] - indexed > interval:
+            indexed = starts[number]
+            try:
+                offsets += OFFSET_ENTRY.pack(
+                    next_offsets[number] - 1 - base_offset, indexed - origin
+                )
+                if newest_ms > indexed_ms:
+                    times += TIME_ENTRY.pack(indexed_ms := newest_ms, newest_offset)
+            except struct.error:
+                raise ValueError("an index entry is out of range") from None
+    return offsets, times, indexed, newest_ms, newest_offset
 
 
 def list_keys(data: Buffer, start: int, stop: int, end_offset: int, most: int, /) -> Keys | None:
