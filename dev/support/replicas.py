@@ -149,6 +149,7 @@ class Replicas:
         racks: Mapping[int, str] | None = None,
         lag_time_max: float = 30.0,
         fetch_wait_max_ms: int = 2_000,
+        **options: int,
     ) -> None:
         self.image = MetadataImage()
         self.members = {i: Member(i, rack=(racks or {}).get(i)) for i in range(1, count + 1)}
@@ -156,7 +157,10 @@ class Replicas:
         # The controller's response to an AlterPartition request; accepts it by default.
         self.alter: Callable[[m.AlterPartitionItem], m.AlterPartitionResult | None] = self.accept
         self._options = ReplicationOptions(
-            lag_time_max=lag_time_max, silence_max=lag_time_max, fetch_wait_max_ms=fetch_wait_max_ms
+            lag_time_max=lag_time_max,
+            silence_max=lag_time_max,
+            fetch_wait_max_ms=fetch_wait_max_ms,
+            **options,
         )
 
     async def __aenter__(self) -> Replicas:

@@ -19,6 +19,7 @@ from pegel_broker.network.client_stats import ClientStats
 from pegel_broker.network.metering import Metering
 from pegel_broker.network.receiving import ReceivingMemory
 from pegel_broker.network.throttle import Throttle
+from pegel_broker.replication.partition.move_pace import MOVE_FETCHER
 from pegel_broker.security.sasl.session import SaslServer
 
 _log = logging.getLogger("pegel.broker")
@@ -64,6 +65,7 @@ class Channel(FrameProtocol):
         pauses: the socket is read only while this set is empty.
         has_request: whether a request with a valid header has arrived.
         is_follower: whether a follower has fetched here.
+        copies_for_move: whether the peer calls itself a throttled fetcher.
         read_at: when the last bytes arrived, in monotonic seconds.
         unsent_bytes: what the transport still had when it paused writing.
     """
@@ -80,6 +82,7 @@ class Channel(FrameProtocol):
         self.throttle = Throttle(shared.now)
         self.has_request = False
         self.is_follower = False
+        self.copies_for_move = False
         self.read_at = 0.0
         self.unsent_bytes = 0
         self._held_bytes = 0  # see ``hold_request``
@@ -97,6 +100,7 @@ class Channel(FrameProtocol):
         clients.detach(self.sender.client)
         self.sender = Sender(clients.attach(client_id, principal, self.peer), self.peer)
         self.queue_key = client_id
+        self.copies_for_move = client_id is not None and client_id.endswith(MOVE_FETCHER)
 
     def on_disconnected(self, exc: Exception | None) -> None:
         if self._reported_bytes:

@@ -16,7 +16,7 @@ MAX_DISCONNECTED = 1_000
 MAX_NAME_LENGTH = 100
 NAMELESS, BROKERS, FAILED_HANDSHAKE = "(no client id)", "(brokers)", "(failed TLS handshake)"
 # The last kind exempts from quotas (``watcher_id``), so it must never be shown.
-_OF_A_BROKER = re.compile(r"broker-\d+(-fetcher|-lag-[0-9a-f]+)?")
+_OF_A_BROKER = re.compile(r"broker-\d+(-fetcher|-move-fetcher|-lag-[0-9a-f]+)?")
 # Many applications share these ids, so their addresses have to tell them apart.
 _SHARED = re.compile(
     r"rdkafka|sarama|kgo|kafkajs|pegel|(producer|adminclient)-\d+|(aiokafka|kafka-python)-.*|\(.*\)"

@@ -12,6 +12,7 @@ from pegel.protocol.pre_encoded import Chunks
 from pegel.protocol.record_batch.kernel import HAS_KERNEL
 from pegel.protocol.schema import Buffer, Stored
 from pegel_broker.log.read.file_slice import FileSlice, SliceLostError
+from pegel_broker.replication.partition.move_pace import MoveWork
 from pegel_broker.replication.send_memory import SendMemory
 
 _log = logging.getLogger("pegel.broker")
@@ -44,8 +45,14 @@ class LargeResponse:
         memory: SendMemory,
         now: Callable[[], float],
         go_on: Callable[[], None],
+        move_work: MoveWork | None = None,
     ) -> None:
-        """``go_on`` must call ``send`` again after a wait for anything but the socket."""
+        """``go_on`` must call ``send`` again after a wait for anything but the socket.
+
+        ``move_work`` is given if the response is for a move, which has to leave time for clients.
+        """
+        self._move_work = move_work
+        self._pause = 0.0 if move_work is None else move_work.pause()
         self._connection = connection
         self._pieces = deque(pieces)
         self._memory = memory
@@ -69,6 +76,28 @@ class LargeResponse:
         connection = self._connection
         if connection.transport is None or connection.transport.is_closing():
             return False
+        if self._move_work is None:
+            return self._send(connection.transport)
+        began = self._now()
+        if self._pause:
+            self._begin_pause()
+        is_sent = self._send(connection.transport)
+        self._move_work.add(self._now() - began, since=began)
+        return is_sent
+
+    def _begin_pause(self) -> None:
+        """Pause before the first records from a file.
+
+        The bytes before those go out at once, or the follower would take the leader for busy.
+        """
+        pause, self._pause = self._pause, 0.0
+        self._connection.write(self._next_in_memory())
+        if self._pieces:
+            self._waits = True
+            self._timer = asyncio.get_running_loop().call_later(pause, self._resume)
+
+    def _send(self, transport: asyncio.Transport) -> bool:
+        connection = self._connection
         sent = size = 0
         self._has_made_chunk = False
         while self._pieces and not (connection.paused or self._waits):
@@ -82,7 +111,7 @@ class LargeResponse:
                 sent += size
                 connection.write(buffers)
             if self._piece is not None and self._unsent is None:
-                if not connection.transport.get_write_buffer_size():
+                if not transport.get_write_buffer_size():
                     self._memory.give_back(self._piece)
                 self._piece = None
         if self._pieces or connection.paused or self._waits:

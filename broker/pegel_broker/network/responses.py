@@ -197,12 +197,14 @@ class ResponseQueue:
     def _large_response(self, pieces: Sequence[Buffer | Stored]) -> LargeResponse:
         channel = self._channel
         channel.sender.client.sent_bytes += sum(map(len, pieces))
+        replicas = channel.shared.broker.replicas
         return LargeResponse(
             channel,
             pieces,
-            channel.shared.broker.replicas.sending,
+            replicas.sending,
             channel.shared.now,
             self.send_ready,
+            replicas.move_work if channel.is_follower and channel.copies_for_move else None,
         )
 
     async def _encode_in_turns(self, slot: ResponseSlot) -> None:

@@ -44,6 +44,7 @@ from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES, FollowerLinks
 from pegel_broker.replication.partition.lease import Lease
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
+from pegel_broker.replication.partition.move_pace import ClientActivity, MoveWork
 from pegel_broker.replication.partition.pace import ReplicaPace
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.replication.partition.replica import (
@@ -53,7 +54,7 @@ from pegel_broker.replication.partition.replica import (
 )
 from pegel_broker.replication.partition.replicas import LocalReplicas
 from pegel_broker.replication.partition.standing import WAIT, Rule, Standing
-from pegel_broker.replication.partition.throttle import ClientActivity, RateLimit
+from pegel_broker.replication.partition.throttle import RateLimit
 from pegel_broker.replication.purgatory import Purgatory
 from pegel_broker.replication.repair.repairs import Repairs
 from pegel_broker.replication.results import (
@@ -116,6 +117,7 @@ class ReplicaManager:
         # This limit enforces the setting leader.replication.throttled.rate.
         self.leader_limit = RateLimit()
         self.clients = ClientActivity(clock)
+        self.move_work = MoveWork(clock, self.clients)
         # Several components share the following objects.
         metadata = self._metadata = MetadataCache(node_id, broker_epoch, options.static_configs)
         partitions = self._partitions = LocalReplicas(metadata)
@@ -194,6 +196,7 @@ class ReplicaManager:
             pending_replicas=pending_replicas,
             stats=self.stats,
             clients=self.clients,
+            move_work=self.move_work,
             has_room=logs.can_replicate,
             on_refused=lambda replica, leader: self.repairs.on_refused(replica, leader),  # noqa: PLW0108
         )

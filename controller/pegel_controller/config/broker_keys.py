@@ -383,7 +383,9 @@ BROKER_CONFIGS = table([
     ConfigKey("replica.fetch.max.bytes", _T.INT, "4194304",
               "Bytes that a follower requests per partition.", minimum=0),
     ConfigKey("replica.fetch.response.max.bytes", _T.INT, "10485760",
-              "Bytes that a follower requests from a leader at a time.", minimum=0),
+              "Bytes that a follower requests from a leader at a time. For the replicas that "
+              "reassignments add, this is the sum over all leaders.",
+              minimum=0),
     ConfigKey("replica.fetch.wait.max.ms", _T.INT, "2000",
               "Longest time that a leader delays the response to an idle follower. New records "
               "are sent at once; other updates, such as a new high watermark, within half a "

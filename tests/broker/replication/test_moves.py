@@ -8,25 +8,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dev.support.broker_session import HandClock
 from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 from dev.support.waiting import until
 from pegel_broker.log.directory import log_directory
-from pegel_broker.replication.follower import fetcher
+from pegel_broker.replication.follower import fetcher, throttled
+from pegel_broker.replication.follower.copying import RecordCopier
+from pegel_broker.replication.partition import move_pace
+from pegel_broker.replication.partition.move_pace import MoveWork
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.throttle import (
-    BUSY_ANSWERS,
-    PAUSE_MAX,
-    PRESENCE_SECONDS,
-    QUICKEST_WINDOW_SECONDS,
-    REVIEW_SECONDS,
-    SHARE_MAX,
-    SHARE_MIN,
+    SMALL_FETCH_BYTES,
     UNLIMITED,
-    ClientActivity,
     RateLimit,
-    ReassignmentPace,
-    ResponseDelays,
     throttled_replicas,
 )
 from pegel_controller.metadata import records as r
@@ -151,7 +144,7 @@ async def test_a_follower_pays_back_what_exceeded_its_limit(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """At one byte a second, and thousands per fetch, the next one is hours away."""
-    monkeypatch.setattr(fetcher, "QUOTA_WAIT_MAX", 0.001)
+    monkeypatch.setattr(throttled, "QUOTA_WAIT_MAX", 0.001)
 
     async with Replicas(2) as replicas:
         replicas.create(1)
@@ -263,119 +256,128 @@ def test_without_a_limit_nothing_waits() -> None:
     assert limit.wait(0.0) == 0.0
 
 
-def rests(pace: ReassignmentPace, rounds: int, took: float, *, busy: bool = False) -> float:
-    """The last pause after so many fetches beside clients."""
-    return [pace.pause_after(took, 0.0, busy=busy, clients=True) for _ in range(rounds)][-1]
+@pytest.mark.parametrize(
+    ("rate", "size"),
+    [(1, 1), (50_000, 50_000), (5_000_000, SMALL_FETCH_BYTES), (50_000_000, 5_000_000)],
+)
+def test_a_low_limit_gets_small_fetches(rate: int, size: int) -> None:
+    assert RateLimit(rate).fetch_bytes == size
 
 
-def test_brokers_that_receive_replicas_at_the_same_time_divide_the_rate() -> None:
-    pace = ReassignmentPace()
-    pace.review(0.0, 0, 1000, receivers=4)
-    assert rests(pace, 100, 0.001) == pytest.approx(0.001 * (4 / SHARE_MAX - 1))
-
-
-def test_without_clients_a_move_never_pauses() -> None:
-    pace = ReassignmentPace()
-    assert not any(pace.pause_after(0.1, 0.0, busy=n % 2 > 0, clients=False) for n in range(100))
-
-
-def test_beside_clients_a_move_works_only_part_of_the_time() -> None:
-    pace = ReassignmentPace()
-    assert rests(pace, 1, 0.001) > 0.001 * (1 / SHARE_MAX - 1), "it begins gently"
-    assert rests(pace, 100, 0.001) == pytest.approx(0.001 * (1 / SHARE_MAX - 1))
-
-
-def test_a_move_slows_down_when_responses_take_longer_and_recovers() -> None:
-    pace = ReassignmentPace()
-    rests(pace, 100, 0.001)
-    assert rests(pace, 10, 0.003, busy=True) == pytest.approx(0.003 * (1 / SHARE_MIN - 1))
-    assert rests(pace, 1, 10.0, busy=True) == PAUSE_MAX
-    assert rests(pace, 100, 0.001) == pytest.approx(0.001 * (1 / SHARE_MAX - 1))
-
-
-def test_a_leader_is_busy_if_responses_of_a_size_take_longer_than_its_fastest() -> None:
-    delays = ResponseDelays()
-
-    def busy(now: float, took: float, size: int = 100_000) -> bool:
-        """After so many responses, which took this long each."""
-        return [delays.is_busy(now, took, size) for _ in range(BUSY_ANSWERS)][-1]
-
-    assert not busy(0.0, 0.003)
-    assert not busy(1.0, 0.005)
-    assert busy(2.0, 0.007)
-    assert not delays.is_busy(2.0, 0.007, 100_000), "one may have waited for anything"
-    assert not busy(3.0, 0.030, 1_000_000), "there is more in it"
-    assert busy(QUICKEST_WINDOW_SECONDS, 0.007)
-    assert not busy(2 * QUICKEST_WINDOW_SECONDS, 0.008), "it is so for good"
-
-
-def test_recent_clients_count_as_present_and_followers_are_told() -> None:
-    clock = HandClock()
-    leader, follower = ClientActivity(clock), ClientActivity(clock)
-    assert not leader.present_for()
-    leader.on_records()
-    clock.now += PRESENCE_SECONDS / 4
-    follower.on_leader_has_clients(leader.present_for())
-    assert follower.present_for() == pytest.approx(PRESENCE_SECONDS * 3 / 4)
-    follower.on_leader_has_clients(0.0)
-    assert follower.present_for()
-    clock.now += PRESENCE_SECONDS
-    assert not follower.present_for()
-
-
-def reviewed(pace: ReassignmentPace, came_in: int, copied: int, times: int = 20) -> float:
-    """The pause after so many reviews, with so many records between two of them."""
-    position, lag = 0, 10**9
-    for n in range(times):
-        now = n * REVIEW_SECONDS
-        assert pace.review_due(now)
-        pace.review(now, position, lag)
-        assert not pace.review_due(now + REVIEW_SECONDS / 2)
-        position, lag = position + copied, lag + came_in - copied
-    return rests(pace, 100, 0.001)
-
-
-def test_a_move_that_makes_progress_keeps_its_pace() -> None:
-    assert reviewed(ReassignmentPace(), 400, 1000, 10_000) == pytest.approx(
-        0.001 * (1 / SHARE_MAX - 1)
-    )
-
-
-@pytest.mark.parametrize("came_in", [600, 1000, 5000])
-def test_a_move_that_would_hardly_end_no_longer_pauses(came_in: int) -> None:
-    assert reviewed(ReassignmentPace(), came_in, 1000) == 0.0
-
-
-def test_a_lag_that_grows_with_the_log_does_not_speed_up_a_move() -> None:
-    pace = ReassignmentPace()
-    for n in range(20):
-        pace.on_change()
-        pace.review(REVIEW_SECONDS * n, 1000 * n, 5000 * n)
-    assert rests(pace, 100, 0.001) == pytest.approx(0.001 * (1 / SHARE_MAX - 1))
-
-
-@pytest.mark.parametrize(("round_trip", "pause"), [(0, 0.005), (0.002, 0.003), (0.02, 0)])
-def test_the_round_trip_counts_as_a_part_of_the_pause(round_trip: float, pause: float) -> None:
-    pace = ReassignmentPace()
-    rests(pace, 100, 0.005)
-    found = pace.pause_after(0.005 + round_trip, round_trip, busy=False, clients=True)
-    assert found == pytest.approx(pause)
-
-
-async def test_a_move_is_paced_even_if_small_segments_keep_its_responses_short(monkeypatch) -> None:
+@pytest.fixture
+def responses(monkeypatch) -> list[int]:
+    """The bytes of each response with records that a follower gets. They all come from files."""
     monkeypatch.setattr(log_directory, "TAIL_CACHE_BYTES", 0)
-    paced = []
-    monkeypatch.setattr(ReassignmentPace, "pause_after", lambda *_, **__: paced.append(1) or 0)
+    sizes, take = [], RecordCopier.take
+
+    def note(copier, response):
+        take(copier, response)
+        if copier.response_bytes:
+            sizes.append(copier.response_bytes)
+
+    monkeypatch.setattr(RecordCopier, "take", note)
+    return sizes
+
+
+async def with_history(replicas: Replicas, *owners: int, batches: int = 30) -> None:
+    """Creates the topic, and writes batches of 100 kB that reach only the first of ``owners``."""
+    replicas.create(*owners, min_insync_replicas=1)
+    move(replicas, isr=owners[:1])
+    replicas.tell(owners[0])
+    for _ in range(batches):
+        await replicas.produce(owners[0], *[VALUE] * 10)
+
+
+async def add_replica(replicas: Replicas) -> None:
+    move(replicas, replicas=(1, 2), adding=(2,), original=(1,))
+    replicas.tell()
+    await until(lambda: 2 in replicas.partition.isr)
+
+
+@pytest.mark.interpreted
+async def test_fetches_grow_on_a_quick_link_but_not_beyond_the_bound(responses, monkeypatch):
+    monkeypatch.setattr(move_pace, "TRANSFER_SECONDS", 1e6)
+    monkeypatch.setattr(move_pace, "BUSY_MARGIN", 1e6)
+    async with Replicas(2, fetch_response_max_bytes=2_000_000) as replicas:
+        await with_history(replicas, 1, batches=60)
+        await add_replica(replicas)
+        await replicas.until_identical()
+    assert [round(size / 100_000) for size in responses] == [2, 8, 19, 19, 12]
+
+
+@pytest.mark.interpreted
+@pytest.mark.parametrize("side", ["leader", "follower"])
+async def test_a_quota_on_either_side_keeps_fetches_small(responses, monkeypatch, side):
+    monkeypatch.setattr(move_pace, "FIRST_FETCH_BYTES", 10**7)
     async with Replicas(2) as replicas:
-        replicas.create(1, min_insync_replicas=1)
-        replicas.tell()
-        for _ in range(5):
-            await replicas.produce(1, VALUE)
-            replicas.members[1].log.roll(0)
+        await with_history(replicas, 1)
+        replicas.configure(leader_replication_throttled_replicas="*")
+        limit(replicas, side, 5_000_000)
+        await add_replica(replicas)
+    assert SMALL_FETCH_BYTES / 2 < max(responses) <= SMALL_FETCH_BYTES
+
+
+@pytest.mark.interpreted
+async def test_a_large_response_is_appended_no_faster_than_it_is_written(responses, monkeypatch):
+    monkeypatch.setattr(move_pace, "FIRST_FETCH_BYTES", 10**7)
+    async with Replicas(2) as replicas:
+        await with_history(replicas, 1)
+        two = replicas.members[2]
+        two.queues.named("log-write").hold()
         move(replicas, replicas=(1, 2), adding=(2,), original=(1,))
         replicas.tell()
-        await until(lambda: 2 in replicas.partition.isr)
-    assert len(paced) == 5
+        await until(lambda: two.log.log_end_offset > 0)
+        await turns()
+        assert two.log.log_end_offset * len(VALUE) < 2 * fetcher.THROTTLED_STEP_BYTES < responses[0]
+        assert not two.manager._fetchers._throttled.turn.locked(), "other leaders are not held up"
+        two.queues.named("log-write").release()
+        await replicas.until_identical()
+
+
+@pytest.mark.interpreted
+async def test_a_batch_that_is_larger_than_a_step_is_copied(responses, monkeypatch):
+    monkeypatch.setattr(fetcher, "THROTTLED_STEP_BYTES", 1000)
+    async with Replicas(2) as replicas:
+        await with_history(replicas, 1, batches=3)
+        await add_replica(replicas)
+        await replicas.until_identical()
+    assert round(sum(responses) / 100_000) == 3
+
+
+@pytest.mark.interpreted
+@pytest.mark.usefixtures("responses")
+@pytest.mark.parametrize("is_move", [True, False])
+async def test_both_sides_count_the_work_for_a_move_and_for_nothing_else(monkeypatch, is_move):
+    counted = set()
+    monkeypatch.setattr(MoveWork, "add", lambda work, *_, **__: counted.add(work))
+    async with Replicas(2) as replicas:
+        if is_move:
+            await with_history(replicas, 1, batches=5)
+            await add_replica(replicas)
+        else:  # A follower returns with a backlog.
+            await with_history(replicas, 1, 2, batches=5)
+            replicas.tell()
+        await replicas.until_identical()
+        both = {member.manager.move_work for member in replicas.members.values()}
+        assert counted == (both if is_move else set())
+
+
+@pytest.mark.interpreted
+@pytest.mark.parametrize("tired", [1, 2], ids=["leader", "follower"])
+async def test_a_pause_on_either_side_holds_up_the_move_but_no_write(responses, monkeypatch, tired):
+    async with Replicas(3) as replicas:
+        await with_history(replicas, 1, 3, batches=5)
+        replicas.tell()
+        await until(lambda: 3 in replicas.partition.isr)
+        work = replicas.members[tired].manager.move_work
+        monkeypatch.setattr(MoveWork, "pause", lambda each: 1e6 if each is work else 0)
+        responses.clear()
+        move(replicas, replicas=(1, 3, 2), adding=(2,), original=(1, 3))
+        replicas.tell()
+        await turns()
+        assert not responses
+        assert not (await replicas.produce(1, *[VALUE] * 10)).error
+        assert replicas.members[2].log.log_end_offset == 0
 
 
 async def test_the_limit_for_moves_applies_beside_that_for_followers() -> None:

@@ -13,7 +13,8 @@ from pegel.protocol.messages.fetch import (
     FetchResponse,
     PartitionData,
 )
-from pegel.protocol.record_batch.kernel import HAS_KERNEL
+from pegel.protocol.record_batch.batch import read_header
+from pegel.protocol.record_batch.kernel import HAS_KERNEL, UNLIMITED
 from pegel.runtime import Clock
 from pegel.runtime.callbacks import ignore
 from pegel.runtime.log_events import Event
@@ -34,9 +35,9 @@ PARTITION_BACK_OFF = 0.020
 PARTITION_BACK_OFF_MAX = 0.500
 # Seconds to delay the next fetch of a partition if the local disk is full.
 NO_ROOM_BACK_OFF = 1.0
-# The most batches of one partition to append in one turn of the event loop. They take about a
+# The most batches of one partition to append in one turn of the event loop. They take less than a
 # millisecond, or several if each belongs to another producer or transaction.
-BATCHES_PER_TURN = 1_000 if HAS_KERNEL else 250
+BATCHES_PER_TURN = 2_000 if HAS_KERNEL else 250
 # The most partitions of a response, and the most seconds, in one turn of the event loop. Each
 # further turn delays the acknowledgement, and needs a write of its own.
 PARTITIONS_PER_TURN, TURN_SECONDS = 100, 0.005
@@ -62,8 +63,10 @@ class RecordCopier:
         on_resumed: called when a partition can be fetched again, after a pause or a truncation.
         on_stored: called when partitions are stored that the fetcher has not waited for.
         is_synced: whether all partitions sync each write.
+        step_bytes: a turn ends once ``appended_bytes`` has reached this number.
 
     Attributes:
+        response_bytes: the bytes of records in the current response.
         appended_bytes: the bytes that were appended since the fetcher last reset this number.
         has_stored: likewise, whether records or a higher log start offset have arrived.
     """
@@ -81,7 +84,9 @@ class RecordCopier:
         on_resumed: Callable[[], None],
         on_stored: Callable[[], None],
         is_synced: bool = False,
+        step_bytes: int = UNLIMITED,
     ) -> None:
+        self.response_bytes = 0
         self.appended_bytes = 0
         self.has_stored = False
         self._followed = followed
@@ -94,6 +99,7 @@ class RecordCopier:
         self._on_resumed = on_resumed
         self._on_stored = on_stored
         self._is_synced = is_synced
+        self._step_bytes = step_bytes
         self._has_untold_stores = False
         self._loop = asyncio.get_running_loop()
         self._is_closed = False
@@ -102,7 +108,6 @@ class RecordCopier:
         self._appended: dict[Key, FetchedPartition] = {}
         # The rest of the current response; the next partition is the last of the list.
         self._remaining: list[tuple[Key, PartitionData]] = []
-        self._response_bytes = 0  # of the records in the current response
         # If only some of the next partition's records are appended: the partition, and its log end.
         self._partly_appended: tuple[FetchedPartition, int] | None = None
 
@@ -189,18 +194,18 @@ class RecordCopier:
 
     def take(self, response: FetchResponse) -> None:
         """Accept a response, which ``copy_some`` then works through."""
-        self._remaining, self._partly_appended, self._response_bytes = [], None, 0
+        self._remaining, self._partly_appended, self.response_bytes = [], None, 0
         for topic in reversed(response.responses):
             for data in reversed(topic.partitions):
                 self._remaining.append(((topic.topic_id.int, data.partition_index), data))
-                self._response_bytes += len(data.records or b"")
+                self.response_bytes += len(data.records or b"")
 
     def replicas_with_backlog(self) -> list[LocalReplica]:
         """Return the replicas that are catching up, if the response has many records for them.
 
         A replica at the high watermark is left out: the leader is already adding it to the ISR.
         """
-        if self._response_bytes <= BACKLOG_BYTES_MAX:
+        if self.response_bytes <= BACKLOG_BYTES_MAX:
             return []
         behind: list[LocalReplica] = []
         size = 0
@@ -219,7 +224,11 @@ class RecordCopier:
         seconds = TURN_SECONDS if self._on_caught_up is None else CATCH_UP_TURN_SECONDS
         turn_ends = self._now() + seconds
         while remaining:
-            if count and (count >= PARTITIONS_PER_TURN or self._now() > turn_ends):
+            if count and (
+                count >= PARTITIONS_PER_TURN
+                or self.appended_bytes >= self._step_bytes
+                or self._now() > turn_ends
+            ):
                 return True
             count += 1
             key, data = remaining.pop()
@@ -318,7 +327,10 @@ class RecordCopier:
         if records is not None:
             assert isinstance(records, memoryview)
             if len(records):
-                appended = log.append_as_follower(records, BATCHES_PER_TURN)
+                step = records
+                if len(records) > self._step_bytes:
+                    step = records[: max(self._step_bytes, read_header(records).size)]
+                appended = log.append_as_follower(step, BATCHES_PER_TURN)
                 left = 0 < appended.size < len(records)
                 if left:
                     data.records = records[appended.size :]

@@ -11,8 +11,6 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
-from dataclasses import dataclass
-from math import inf
 
 from pegel.cluster.network.connection import WrongBrokerError
 from pegel.errors import PegelError, in_words
@@ -21,6 +19,7 @@ from pegel.protocol.messages.fetch import (
     FetchResponse,
     ReplicaState,
 )
+from pegel.protocol.record_batch.kernel import UNLIMITED
 from pegel.runtime import World
 from pegel.runtime.log_events import LogLimit
 from pegel.runtime.timeouts import end_tasks
@@ -28,18 +27,13 @@ from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.follower.copying import RecordCopier
 from pegel_broker.replication.follower.fetcher_session import FetcherSession
 from pegel_broker.replication.follower.leader_connection import Answer, LeaderConnection
+from pegel_broker.replication.follower.throttled import FetchThrottle, ThrottledFetchers
 from pegel_broker.replication.leader.fetch_session import FINAL_EPOCH, NO_SESSION
 from pegel_broker.replication.options import ReplicationOptions
 from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.replication.partition.replica import LocalReplica
-from pegel_broker.replication.partition.throttle import (
-    ClientActivity,
-    RateLimit,
-    ReassignmentPace,
-    ResponseDelays,
-)
 
 _log = logging.getLogger("pegel.broker")
 
@@ -58,35 +52,8 @@ INTERRUPT_DELAY = 0.002
 # throttled fetcher works at a time, so a leader that hangs or has no records would keep the other
 # fetchers waiting.
 THROTTLED_WAIT_MS = 20
-# The bytes that a throttled fetch asks for, unless its quota allows fewer in a second.
-THROTTLED_FETCH_BYTES = 1 << 20
-# The longest sleep, in seconds, before the quota is checked again. A higher quota or a cancelled
-# reassignment takes effect within this time.
-QUOTA_WAIT_MAX = 1.0
-QUOTA_WAIT_MIN = 0.001
-
-
-@dataclass(frozen=True, slots=True)
-class ThrottledFetchers:
-    """The state that all throttled fetchers of a broker share, such as the KIP-73 quota.
-
-    Only the fetcher that holds the lock ``turn`` may fetch, and it keeps the lock during the pause
-    that follows. Otherwise a broker that receives replicas from many leaders would keep all of
-    those leaders busy. A fetcher whose response is late gives the lock up.
-    """
-
-    limit: RateLimit
-    turn: asyncio.Lock
-    pace: ReassignmentPace
-    clients: ClientActivity
-    # This function returns three totals: the sum of the log end offsets of the replicas being
-    # copied, the number of records still to be copied, and the number of brokers that are receiving
-    # replicas.
-    copy_progress: Callable[[], tuple[int, int, int]]
-
-    @property
-    def fetch_bytes(self) -> int:
-        return min(THROTTLED_FETCH_BYTES, self.limit.rate)
+# A throttled fetcher appends about this many bytes of a response, and then waits for their write.
+THROTTLED_STEP_BYTES = 512 << 10
 
 
 class ReplicaFetcher:
@@ -126,17 +93,16 @@ class ReplicaFetcher:
         self._options = options
         self._metadata = metadata
         self._pending_replicas = pending_replicas
-        self._throttled = throttled
+        self._throttle = None if throttled is None else FetchThrottle(throttled, world.clock)
         self._has_room = has_room
         self._reported_no_room = False  # whether the latest request said that the disk is full
         self._on_backlog = on_backlog
-        self._delays = ResponseDelays()
-        self._round_trip = inf  # The shortest time that an empty fetch has taken, in seconds.
         self._log_limit = LogLimit(world.clock.monotonic)
         self._loop = asyncio.get_running_loop()
         self._followed = FetcherSession(options.fetch_max_bytes)
-        self._leader = LeaderConnection(leader_id, world, metadata)
-        self._has_turn = False  # whether this fetcher holds ``ThrottledFetchers.turn``
+        self._leader = LeaderConnection(
+            leader_id, world, metadata, is_throttled=throttled is not None
+        )
         self._copier = RecordCopier(
             self._followed,
             world.clock,
@@ -148,10 +114,10 @@ class ReplicaFetcher:
             on_resumed=self._interrupt_if_unsent,
             on_stored=self._send_changes,
             is_synced=is_synced,
+            step_bytes=UNLIMITED if throttled is None else THROTTLED_STEP_BYTES,
         )
         self._round_began = 0.0
         self._unanswered_since: float | None = None  # When the first unanswered fetch was sent.
-        self._answered_at = 0.0
         # The response to an extra request that was sent to interrupt the request in flight.
         self._interrupting_answer: asyncio.Future[Answer] | None = None
         self._may_wait = True  # Whether the leader may delay its response to the request in flight.
@@ -207,8 +173,8 @@ class ReplicaFetcher:
             self._copier.wake()
 
     def _on_change(self) -> None:
-        if self._throttled is not None:
-            self._throttled.pace.on_change()
+        if self._throttle is not None:
+            self._throttle.on_partitions_changed()
 
     def on_no_room(self) -> None:
         """Tell the leader at once that this broker's disk is full.
@@ -240,10 +206,10 @@ class ReplicaFetcher:
             try:
                 if self._leader.is_current:
                     self._copier.has_stored = False
-                    if self._throttled is None:
+                    if self._throttle is None:
                         await self._round()
                     else:
-                        await self._throttled_round(self._throttled)
+                        await self._throttled_round(self._throttle)
                     if self._reported_no_room and self._may_wait and not self._copier.has_stored:
                         await self._pause_without_room()
                     back_off = BACK_OFF_MIN
@@ -275,21 +241,40 @@ class ReplicaFetcher:
         if remaining > 0:
             await asyncio.sleep(remaining)
 
-    async def _throttled_round(self, throttled: ThrottledFetchers) -> None:
-        self._has_turn = await throttled.turn.acquire()
+    async def _throttled_round(self, throttle: FetchThrottle) -> None:
+        """Fetch in turn with the other throttled fetchers."""
         try:
-            await self._wait_for_quota(throttled.limit)
+            await throttle.begin_turn(lambda: self._followed.partitions)
             # A partition may have been removed or added during the wait.
             if self._followed.partitions and not self._copier.delays_fetch():
+                self._leader.watch_next_response()
                 await self._round()
-                await self._pause_for_clients(throttled)
         finally:
-            self._end_turn()
+            throttle.end_turn()
 
-    def _end_turn(self) -> None:
-        if self._throttled is not None and self._has_turn:
-            self._has_turn = False
-            self._throttled.turn.release()
+    async def _copy_in_steps(self, throttle: FetchThrottle, response: FetchResponse) -> None:
+        """Append a throttled response, and count the time for that as the move's work.
+
+        Each step is stored before the next begins, so a client's write never queues behind much.
+        """
+        began, copier = self._clock.monotonic(), self._copier
+        clients_for = response.throttle_time_ms / 1000
+        throttle.on_response(copier.response_bytes, self._leader.heard_at, clients_for)
+        throttle.end_turn()
+        has_more = True
+        while has_more:
+            has_more = copier.copy_some()
+            if has_more and copier.appended_bytes < THROTTLED_STEP_BYTES:
+                await asyncio.sleep(0)
+                continue
+            copier.appended_bytes = 0
+            while copier.delays_fetch():
+                await self._wait_for_change()
+        throttle.count_work(began)
+
+    def _on_late(self) -> None:
+        if self._throttle is not None:
+            self._throttle.end_turn()
 
     async def _wait_for_change(self) -> None:
         """Wait until there is a partition to fetch and all appended records are written."""
@@ -317,51 +302,6 @@ class ReplicaFetcher:
         request.session_id = NO_SESSION
         return self._leader.send(request)
 
-    def _measure_round_trip(self) -> None:
-        began = self._clock.monotonic()
-
-        def on_answer(answer: asyncio.Future[Answer]) -> None:
-            if isinstance(answer.result(), FetchResponse):
-                self._round_trip = min(self._round_trip, self._clock.monotonic() - began)
-
-        if self._leader.is_open:
-            self._send_empty_fetch().add_done_callback(on_answer)
-
-    async def _pause_for_clients(self, throttled: ThrottledFetchers) -> None:
-        """Pause after a fetch for a throttled reassignment, to leave time for clients.
-
-        This pause is independent of the replication quotas (KIP-73).
-        """
-        now = self._clock.monotonic()
-        size, self._copier.appended_bytes = self._copier.appended_bytes, 0
-        throttled.limit.take(now, size)
-        if not size:
-            return
-        pace, response_time = throttled.pace, self._answered_at - self._round_began
-        if pace.review_due(now) or self._round_trip == inf:
-            self._measure_round_trip()
-        if pace.review_due(now):
-            pace.review(now, *throttled.copy_progress())
-        pause = pace.pause_after(
-            now - self._round_began,
-            min(self._round_trip, response_time),
-            busy=self._delays.is_busy(now, response_time, size),
-            clients=throttled.clients.present_for() > 0,
-        )
-        if pause > 0:
-            await asyncio.sleep(pause)
-
-    async def _wait_for_quota(self, limit: RateLimit) -> None:
-        """Wait until the KIP-73 quota, which all fetchers share, allows another fetch.
-
-        Batches are fetched whole, so a single fetch may use up several minutes' worth of the quota.
-        """
-        while self._followed.partitions:
-            wait = limit.wait(self._clock.monotonic())
-            if wait <= 0:
-                return
-            await asyncio.sleep(min(max(wait, QUOTA_WAIT_MIN), QUOTA_WAIT_MAX))
-
     def copy_progress(self) -> tuple[int, int]:
         """Return the summed log end offsets and the total lag of this fetcher's partitions."""
         logs = [(f.replica.log.log_end_offset, f) for f in self._followed.partitions.values()]
@@ -372,6 +312,8 @@ class ReplicaFetcher:
         self._leader.disconnect()
         self._interrupting_answer = None
         self._followed.reset()
+        if self._throttle is not None:
+            self._throttle.on_disconnected()
 
     async def _round(self) -> None:
         """Send one request and process its response."""
@@ -379,12 +321,12 @@ class ReplicaFetcher:
         answer, self._interrupting_answer = self._interrupting_answer, None
         if answer is None:
             answer = self._leader.send(self._next_request())
-        response = await self._leader.wait_for(answer, self._longest_wait, self._end_turn)
+        response = await self._leader.wait_for(answer, self._longest_wait, self._on_late)
         if response is None:
             # The request was interrupted before its session had an id.
             self._disconnect()
             return
-        self._answered_at, self._unanswered_since = self._clock.monotonic(), None
+        self._unanswered_since = None
         assert isinstance(response, FetchResponse)
         if response.error_code:
             _log.debug("fetch session of broker %d: error %d", self.leader_id, response.error_code)
@@ -395,9 +337,10 @@ class ReplicaFetcher:
                 await asyncio.sleep(BACK_OFF_MAX)
             return
         self._followed.on_answered(response.session_id)
-        if self._throttled is not None:
-            self._throttled.clients.on_leader_has_clients(response.throttle_time_ms / 1000)
         self._copier.take(response)
+        if self._throttle is not None:
+            await self._copy_in_steps(self._throttle, response)
+            return
         if self._on_backlog is not None:
             # The next fetch acknowledges the in-sync replicas' records, so it must not wait for a
             # backlog. The copier skips the records of the replicas that are given away.
@@ -432,7 +375,7 @@ class ReplicaFetcher:
         # request must not be delayed either, because that request cannot be interrupted: the
         # session has no id yet.
         self._may_wait = not followed.dirty and not begins
-        wait = self._options.fetch_wait_max_ms if self._throttled is None else THROTTLED_WAIT_MS
+        wait = self._options.fetch_wait_max_ms if self._throttle is None else THROTTLED_WAIT_MS
         wait = wait if self._may_wait else 0
         self._longest_wait = wait / 1000
         request = self._request(followed.session_epoch, wait)
@@ -441,12 +384,11 @@ class ReplicaFetcher:
 
     def _request(self, session_epoch: int, max_wait_ms: int) -> FetchRequest:
         self._reported_no_room = not self._has_room()
+        max_bytes = max(1, self._options.fetch_response_max_bytes)
         if self._reported_no_room:
             max_bytes = NO_ROOM_BYTES
-        elif self._throttled is not None:
-            max_bytes = self._throttled.fetch_bytes
-        else:
-            max_bytes = max(1, self._options.fetch_response_max_bytes)
+        elif self._throttle is not None:
+            max_bytes = self._throttle.fetch_bytes(max_bytes)
         return FetchRequest(
             replica_state=ReplicaState(
                 replica_id=self._metadata.node_id, replica_epoch=self._metadata.broker_epoch()

@@ -13,13 +13,15 @@ from enum import IntEnum, auto
 
 from pegel.runtime import World
 from pegel_broker.log.stats import ReplicationStats
-from pegel_broker.replication.follower.fetcher import ReplicaFetcher, ThrottledFetchers
+from pegel_broker.replication.follower.fetcher import ReplicaFetcher
+from pegel_broker.replication.follower.throttled import ThrottledFetchers
 from pegel_broker.replication.options import ReplicationOptions
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
+from pegel_broker.replication.partition.move_pace import ClientActivity, FollowerShare, MoveWork
 from pegel_broker.replication.partition.partition import Follower
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.replication.partition.replica import LocalReplica
-from pegel_broker.replication.partition.throttle import ClientActivity, RateLimit, ReassignmentPace
+from pegel_broker.replication.partition.throttle import RateLimit
 
 # A leader counts as unresponsive if it has not answered within the fetch's maximum wait plus this
 # many seconds.
@@ -33,7 +35,7 @@ class FetcherKind(IntEnum):
     SYNCED = auto()
     # For followers that have returned with a backlog. They copy as fast as they can.
     CATCH_UP = auto()
-    # For replicas that a reassignment adds, or that have a quota; see ``throttle.py``.
+    # For replicas that a reassignment adds, or that have a quota; see ``throttled.py``.
     THROTTLED = auto()
 
 
@@ -55,6 +57,7 @@ class ReplicaFetchers:
         pending_replicas: PendingReplicas,
         stats: ReplicationStats,
         clients: ClientActivity,
+        move_work: MoveWork,
         has_room: Callable[[], bool],
         on_refused: Callable[[LocalReplica, int], None],
     ) -> None:
@@ -63,8 +66,10 @@ class ReplicaFetchers:
         self._throttled = ThrottledFetchers(
             self.limit,
             asyncio.Lock(),
-            ReassignmentPace(),
+            FollowerShare(),
             clients,
+            move_work,
+            lambda: max(1, len(self._throttled_fetchers())),
             self._copy_progress,
         )
         self._world = world
@@ -141,21 +146,13 @@ class ReplicaFetchers:
         for fetcher in self._fetchers.values():
             fetcher.on_no_room()
 
-    def _copy_progress(self) -> tuple[int, int, int]:
+    def _throttled_fetchers(self) -> list[ReplicaFetcher]:
+        return [f for (_, kind), f in self._fetchers.items() if kind is FetcherKind.THROTTLED]
+
+    def _copy_progress(self) -> tuple[int, int]:
         """Return the totals over all throttled fetchers; see ``ThrottledFetchers``."""
-        found = [
-            f.copy_progress()
-            for (_, kind), f in self._fetchers.items()
-            if kind is FetcherKind.THROTTLED
-        ]
-        receivers = {
-            broker
-            for topic in self._metadata.image.topics_by_id.values()
-            for partition in topic.partitions
-            for broker in partition.adding
-        }
-        position, lag = sum(position for position, _ in found), sum(lag for _, lag in found)
-        return position, lag, max(1, len(receivers))
+        found = [fetcher.copy_progress() for fetcher in self._throttled_fetchers()]
+        return sum(position for position, _ in found), sum(lag for _, lag in found)
 
     def close_idle(self) -> None:
         """Close the connections of fetchers without partitions."""

@@ -13,6 +13,7 @@ from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.alarm import Alarm
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
+from pegel_broker.replication.partition.move_pace import MOVE_FETCHER
 from pegel_broker.replication.peer_link import PeerLink
 
 # The outcome of a fetch; None means that the request was abandoned.
@@ -25,10 +26,16 @@ class LeaderConnection:
     One future stands for all outcomes of a fetch, and is completed by whichever comes first: the
     response, a failure or an interruption. Waiting for several futures would need a
     task, and that task would be the most expensive part of a fetch.
+
+    Attributes:
+        heard_at: when the first byte of the watched response arrived, or None if that is unknown.
     """
 
-    def __init__(self, leader_id: int, world: World, metadata: MetadataCache) -> None:
-        client_id = f"broker-{metadata.node_id}-fetcher"
+    def __init__(
+        self, leader_id: int, world: World, metadata: MetadataCache, *, is_throttled: bool = False
+    ) -> None:
+        client_id = f"broker-{metadata.node_id}{MOVE_FETCHER if is_throttled else '-fetcher'}"
+        self.heard_at: float | None = None
         self._link = PeerLink(world, lambda: metadata.image, leader_id, client_id)
         self._on_late: Callable[[], None] | None = None  # of the awaited response
         self._loop = asyncio.get_running_loop()
@@ -79,6 +86,15 @@ class LeaderConnection:
         answer: asyncio.Future[Answer] = self._loop.create_future()
         self._connection.send_to(partial(_settle, answer), request, self._version)
         return answer
+
+    def watch_next_response(self) -> None:
+        """Set ``heard_at`` for the next request, unless an earlier response would arrive first."""
+        self.heard_at = None
+        if self._connection is not None and not self._connection.in_flight:
+            self._connection.next_bytes().add_done_callback(self._on_heard)
+
+    def _on_heard(self, _: asyncio.Future[None]) -> None:
+        self.heard_at = self._now()
 
     async def wait_for(
         self, answer: asyncio.Future[Answer], held_for: float, on_late: Callable[[], None]

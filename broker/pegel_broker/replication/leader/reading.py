@@ -160,13 +160,14 @@ class FetchReader:
         limit: int,
         all_in_memory: bool = False,
         skips_empty: bool = False,
+        response_bytes: int = _UNLIMITED_BYTES,
     ) -> None:
         """Add the records below offset ``limit`` to ``result``, or an error if the read fails."""
         offset, max_bytes = item.fetch_offset, item.max_bytes
         if self._accumulated is not None and number in self._accumulated.ends:
             offset, size = self._accumulated.ends[number]
             max_bytes -= size
-        room = min(max_bytes, self.plan.max_bytes - self.size)
+        room = min(max_bytes, min(self.plan.max_bytes, response_bytes) - self.size)
         if room <= 0 and self.size:
             result.next_offset = offset
             return
@@ -336,10 +337,10 @@ class FollowerReader(FetchReader):
     ) -> None:
         """Add records as far as this leader's quota allows (KIP-73)."""
         quota, now, before = self._context.limit, self.now, self.size
-        if not quota.limited or quota.wait(now) <= 0:
-            self._add_records(number, item, log, result, limit=log.log_end_offset)
-            if quota.limited:
-                quota.take(now, self.size - before)
+        if quota.wait(now) <= 0:
+            end, most = log.log_end_offset, quota.fetch_bytes
+            self._add_records(number, item, log, result, limit=end, response_bytes=most)
+            quota.take(now, self.size - before)
 
     def _acknowledge(self, item: FetchItem, replica: LocalReplica, *, in_sync: bool) -> None:
         """Record that the follower has all records from its log start to its fetch offset."""

@@ -73,7 +73,12 @@ async def test_requests_count_for_the_user_once_it_has_logged_in():
 
 def test_brokers_are_not_ranked():
     table = ClientTable()
-    for client_id in "broker-1", "broker-1-fetcher", "broker-1-lag-0123456789abcdef":
+    for client_id in (
+        "broker-1",
+        "broker-1-fetcher",
+        "broker-1-move-fetcher",
+        "broker-1-lag-0123456789abcdef",
+    ):
         table.attach(client_id).requests += 1
     assert not ranking(table, d.client_requests)
 
