@@ -36,7 +36,9 @@ def result_with(**figures):
         key = name if name in values else name.replace("_", "-")
         values[key] = dict(zip(values[key], rounds, strict=True))
     machine = dict.fromkeys(("cpu", "cores", "system", "file_system"), "")
-    return Result((Run("2026-01-01", "0123abcd", machine, {}, 1, 3.0, 0.0, 0.0, 0.0, "", values),))
+    return Result(
+        (Run("2026-01-01", "0123abcd", machine, {}, 1, 3.0, 0.0, 0.0, 0.0, "", values, "all"),)
+    )
 
 
 def rows_of_one_round():
@@ -68,12 +70,10 @@ def test_the_pages_include_every_table():
     ElementTree.parse(publish.PLOT)
 
 
-def test_the_result_file_has_five_rounds_of_whole_tables_from_a_quiet_machine():
+def test_the_result_file_has_five_rounds_of_each_figure_from_a_quiet_machine():
     result = Result.read()
     assert result.figures.keys() == BY_KEY.keys()
     for run in result.runs:
-        for table in TABLES.values():
-            assert len({f.key in run.figures for f in table}) == 1
         assert run.rounds >= 5
         lengths = {len(values) for rounds in run.figures.values() for values in rounds.values()}
         assert lengths == {run.rounds}
@@ -91,8 +91,8 @@ def test_no_published_system_was_still_getting_faster():
     assert rising == []
 
 
-def test_each_table_is_measured_by_one_part():
-    assert sorted(name for part in PARTS.values() for name in part.tables) == sorted(TABLES)
+def test_each_figure_is_measured_by_one_part():
+    assert sorted(f.key for part in PARTS.values() for f in part.figures) == sorted(BY_KEY)
 
 
 def test_a_part_replaces_only_its_own_figures(tmp_path):
@@ -105,17 +105,21 @@ def test_a_part_replaces_only_its_own_figures(tmp_path):
     assert [run.commit for run in result.runs] == ["0123abcd", "4567cdef"]
 
 
-def test_the_method_states_each_fact_once_and_names_the_tables_that_differ():
+def test_the_method_states_each_fact_once_and_names_the_parts_that_differ():
     (old,) = result_with().runs
     values = {f.key: old.figures[f.key] for f in TABLES["footprint"]}
     old = replace(old, systems={"pegel": "Pegel 1.0+g0123abcd"}, conditions="It was warm.")
     new = replace(
-        old, systems={"pegel": "Pegel 1.0+g4567cdef"}, figures=values, python_optimized=True
+        old,
+        systems={"pegel": "Pegel 1.0+g4567cdef"},
+        figures=values,
+        part="footprint",
+        python_optimized=True,
     )
     page = tables.fill("<!-- figures: run -->\n<!-- end -->", Result((old,)).with_run(new))
     assert [page.count(fact) for fact in ("Pegel 1.0", "cores", "It was warm.")] == [1, 1, 1]
     assert "an optimized build (footprint)" in page
-    assert "without optimizations (batches, " in page
+    assert "without optimizations (all)" in page
 
 
 def test_nothing_is_measured_for_publication_on_a_python_without_optimizations(monkeypatch):
@@ -143,7 +147,7 @@ def test_only_the_method_names_the_commits():
 
 def test_a_part_that_fails_does_not_keep_the_next_from_being_measured(monkeypatch):
     def measure(part, *_):
-        raise PegelError(f"{part.tables[0]} lost a record")
+        raise PegelError(f"{part.figures[0].workload} lost a record")
 
     monkeypatch.setattr(command, "measure", measure)
     monkeypatch.setattr(command, "missing_tools", list)
@@ -234,6 +238,21 @@ def test_rounds_that_differ_widely_give_no_ratio(ours, verdict):
     text = tables.table([BY_KEY["start"]], result_with(start=(ours, [400.0, 410.0, 420.0])))
     assert f"| {verdict};" in text
     assert "×" not in text
+
+
+@pytest.mark.parametrize(
+    ("ours", "theirs", "ratio"),
+    [
+        ([0.030, 0.031, 0.034, 0.040, 0.057], [7.9, 9.0, 9.8, 10.0, 12.0], "about 300"),
+        ([0.034] * 5, [9.7, 9.7, 9.8, 9.8, 9.9], "290"),
+        ([0.9, 1.0, 1.1], [7.0, 8.4, 9.5], "about 8"),
+        ([0.9, 1.0, 1.1] * 5, [3.0, 3.1, 3.3] * 5, "3.1"),
+        ([0.4, 1.0, 1.1], [1.2, 1.4, 3.0], "1.4"),
+    ],
+)
+def test_a_ratio_has_no_more_digits_than_its_rounds_support(ours, theirs, ratio):
+    for rounds, verdict in ((ours, theirs), "| {} × faster"), ((theirs, ours), "**{} × slower"):
+        assert verdict.format(ratio) in tables.table([BY_KEY["start"]], result_with(start=rounds))
 
 
 def test_our_client_is_compared_with_the_better_of_the_others():

@@ -12,9 +12,8 @@ from pathlib import Path
 import click
 from rich.console import Console
 
-from dev.measure.figures.catalogue import TABLES
 from dev.measure.figures.machine import IN_MEMORY, LoadMeter, OtherLoad, file_system_of
-from dev.measure.figures.measuring import PARTS, Effort, Part, measure
+from dev.measure.figures.measuring import PARTS, Effort, measure
 from dev.measure.figures.publish import publish
 from dev.measure.figures.result import ROOT, IncompleteError, Result, Run, values_of
 from dev.measure.figures.tables import table
@@ -31,7 +30,6 @@ from pegel_bench.run.bench import Watcher
 from pegel_bench.run.fleet import Interrupt
 from pegel_bench.systems.kafka import missing_tools
 
-FULL = Effort(rounds=5, seconds=3.0, first_warm_up=8.0)
 TRIAL = Effort(rounds=1, seconds=0.5, first_warm_up=0.0)
 _FAILOVER_PICTURE = ROOT / "docs" / "images" / "killed-leader.svg"
 _FIRST_LOOK = 3.0  # seconds for which the machine is watched before anything starts
@@ -42,7 +40,7 @@ _LOOKS_MAX = 10
 @click.option("--trial", is_flag=True, help="One short round without warm-up; publishes nothing.")
 @click.argument("parts", nargs=-1, type=click.Choice(list(PARTS)))
 def figures(trial: bool, parts: tuple[str, ...]) -> None:
-    """Measure Pegel and Apache Kafka in turns: the named parts, or all in about two hours.
+    """Measure Pegel and Apache Kafka in turns: the named parts, or all in about three hours.
 
     After each part, this writes docs/reference/performance.json, and from it the tables of the
     README and of the performance page. A part is not written if the machine was busy, if a record
@@ -51,14 +49,15 @@ def figures(trial: bool, parts: tuple[str, ...]) -> None:
     parts = parts or tuple(PARTS)
     if missing := missing_tools():
         raise click.ClickException(f"Apache Kafka needs {' and '.join(missing)}: install that")
-    if "applications" in parts and not shutil.which("go"):
-        raise click.ClickException("the part applications needs Go: install that")
+    for name in () if shutil.which("go") else parts:
+        if any(figure.workload == "application" for figure in PARTS[name].figures):
+            raise click.ClickException(f"the part {name} needs Go: install that")
     failed = []
     for name in parts:
         if not trial and (objection := _first_objection()):
             raise click.ClickException(objection)
         try:
-            _measure_and_publish(PARTS[name], trial=trial)
+            _measure_and_publish(name, trial=trial)
         except click.ClickException as error:
             error.show()
             failed.append(name)
@@ -66,8 +65,9 @@ def figures(trial: bool, parts: tuple[str, ...]) -> None:
         raise click.ClickException(f"measure these parts again: {' '.join(failed)}")
 
 
-def _measure_and_publish(part: Part, *, trial: bool) -> None:
-    effort, commit, meter = TRIAL if trial else FULL, _commit(), LoadMeter()
+def _measure_and_publish(name: str, *, trial: bool) -> None:
+    part, commit, meter = PARTS[name], _commit(), LoadMeter()
+    effort = TRIAL if trial else Effort(part.rounds, seconds=3.0, first_warm_up=8.0)
     try:
         with Interrupt() as interrupt, Screen(Console()) as screen:
 
@@ -77,20 +77,19 @@ def _measure_and_publish(part: Part, *, trial: bool) -> None:
 
             report = measure(part, effort, Watcher(screen.say, screen.update, done), interrupt)
         other_load = meter.read()
-        run = _run(part, report, effort, commit, other_load)
+        run = _run(name, report, effort, commit, other_load)
     except (PegelError, ClusterError, OSError, IncompleteError) as error:
         raise click.ClickException(f"this part was not published: {error}") from None
     except KeyboardInterrupt:
         click.echo("interrupted: this part was not published", err=True)
         sys.exit(INTERRUPTED)
-    for name in part.tables:
-        click.echo(table(TABLES[name], Result((run,))))
+    click.echo(table(part.figures, Result((run,))))
     if trial:
         return
     if objection := other_load.objection():
         raise click.ClickException(f"this part was not published, because {objection}")
     Result.read().with_run(run).write()
-    if "failures" in part.tables:
+    if any(figure.workload == "failover" for figure in part.figures):
         picture.write(report, str(_FAILOVER_PICTURE))
     publish()
 
@@ -122,23 +121,23 @@ def _wait_for_quiet() -> str:
     return objection
 
 
-def _run(part: Part, report: Report, effort: Effort, commit: str, other_load: OtherLoad) -> Run:
-    environment = report.environment
-    machine = {name: str(environment[name]) for name in ("cpu", "cores", "memory_gib")}
+def _run(name: str, report: Report, effort: Effort, commit: str, other_load: OtherLoad) -> Run:
+    part, environment = PARTS[name], report.environment
+    machine = {fact: str(environment[fact]) for fact in ("cpu", "cores", "memory_gib")}
     system = environment["system"].partition("-")[0]  # without the name of the kernel's build
-    wanted = [figure for name in part.tables for figure in TABLES[name]]
     return Run(
         date=environment["at"][:10],
         commit=commit,
         machine=machine | {"system": system, "file_system": _file_system()},
-        systems={name: target["version"] for name, target in report.targets.items()},
+        systems={label: target["version"] for label, target in report.targets.items()},
         rounds=effort.rounds,
         seconds=effort.seconds,
         other_programs=other_load.programs,
         other_programs_peak=other_load.peak,
         stolen=other_load.stolen,
         conditions=part.conditions.format(flush_ms=flush_ms(Path(tempfile.gettempdir()))),
-        figures=values_of(report.rows, effort.rounds, wanted),
+        figures=values_of(report.rows, effort.rounds, part.figures),
+        part=name,
         python_optimized=environment["python_optimized"],
     )
 

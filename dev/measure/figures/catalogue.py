@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 ACKS = ("0", "1", "all")
@@ -293,7 +293,7 @@ TABLES: dict[str, tuple[Figure, ...]] = {
     "deployments": (_deployment("distant", DISTANT), _deployment("synced", SYNCED)),
     "history": (
         _replay("replay", "single records"),
-        _replay("idempotent-replay", _IDEMPOTENT),
+        replace(_replay("idempotent-replay", _IDEMPOTENT), is_headline=True),
         _live_write("live-replay", "a replay"),
         SINGLE_MOVE,
         _live_write("move", "a move"),

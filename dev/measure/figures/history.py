@@ -43,6 +43,9 @@ _WARMING_WRITES = 3_000
 # Older than segment.ms, so that the next record closes the segment, which can then be compacted.
 _COMPACTED_AGE_MS = 8 * 86_400_000
 
+# The loads of ``replays``.
+REPLAYS = ("replay", "idempotent-replay")
+
 Figures = dict[str, float]
 
 
@@ -56,18 +59,27 @@ class _Site:
     live: StoredTopic
 
 
-def history(bench: Bench, spec: ProduceLoad) -> None:
-    """A row for each load, on clusters of two brokers. Raises OSError, PegelError, ClusterError."""
-    with bench.interrupt.at_once(), contextlib.ExitStack() as proxies:
+def replays(bench: Bench, spec: ProduceLoad) -> None:
+    """A row for each replay, on clusters of two brokers. Raises OSError, PegelError."""
+    with bench.interrupt.at_once():
         sites = {target.name: _prepare(bench, target, spec) for target in bench.targets}
         loads: dict[str, Callable[[_Site], Figures]] = {
             "replay": lambda site: _replay(site.single, spec.seconds / 3),
+            "idempotent-replay": lambda site: _replay(site.idempotent, spec.seconds / 3),
+        }
+        _rounds(bench, sites, loads)
+
+
+def history(bench: Bench, spec: ProduceLoad) -> None:
+    """A row for each other load. Raises OSError, PegelError, ClusterError."""
+    with bench.interrupt.at_once(), contextlib.ExitStack() as proxies:
+        sites = {target.name: _prepare(bench, target, spec) for target in bench.targets}
+        loads: dict[str, Callable[[_Site], Figures]] = {
             "live-replay": lambda site: _live_beside_replay(bench, site, spec),
             "move": lambda site: _move_beside_client(site.single, site.live, spec),
             "large-move": lambda site: _move_beside_client(site.large, site.live, spec),
             "idle-move": lambda site: _move_alone(site.single),
             "compaction": lambda site: _compaction(site.single.target, spec, iter),
-            "idempotent-replay": lambda site: _replay(site.idempotent, spec.seconds / 3),
             "idempotent-idle-move": lambda site: _move_alone(site.idempotent),
             "idempotent-compaction": lambda site: _compaction(
                 site.single.target, spec, from_idempotent_producers

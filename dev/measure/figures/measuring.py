@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from importlib.metadata import version
@@ -17,10 +17,13 @@ from dev.measure.figures.catalogue import (
     CLIENTS,
     DISTANT,
     DOINGS,
+    FIGURES,
     ROUND_TRIP_MS,
     SYNCED,
+    TABLES,
+    Figure,
 )
-from dev.measure.figures.history import history
+from dev.measure.figures.history import REPLAYS, history, replays
 from dev.measure.figures.kafka_tools import kafka_tools
 from dev.measure.figures.memory import level_memory
 from dev.measure.figures.result import still_improve
@@ -43,6 +46,8 @@ from pegel_bench.workloads.throughput import throughput
 
 C = TypeVar("C")
 
+# The parts with a row of the README get more rounds than the others.
+ROUNDS, HEADLINE_ROUNDS = 5, 15
 _RECORD_BYTES = 120  # on average
 _PARTITIONS = 3
 _READ_MEGABYTES = 300.0
@@ -67,39 +72,68 @@ class Part:
     """What can be measured and published by itself.
 
     Attributes:
-        stages: the plan of each set of clusters, and the work to do on them.
+        plan, work: the clusters, and what is done on them.
         conditions: sentences for the page, in which ``{flush_ms}`` is the time of a flush.
         writes_much: its loads fill the page cache, so they depend on the state of the memory.
     """
 
-    tables: tuple[str, ...]
-    stages: tuple[tuple[Plan, Callable[[Bench, ProduceLoad], None]], ...]
+    figures: tuple[Figure, ...]
+    plan: Plan
+    work: Callable[[Bench, ProduceLoad], None]
     conditions: str
     writes_much: bool = False
 
+    @property
+    def rounds(self) -> int:
+        return HEADLINE_ROUNDS if any(figure.is_headline for figure in self.figures) else ROUNDS
+
+
+def _of(workload: str, **allowed: Collection[str]) -> tuple[Figure, ...]:
+    """Return the figures of a workload whose cases have these values."""
+    return tuple(
+        figure
+        for figure in FIGURES
+        if figure.workload == workload
+        and all(figure.case[name] in values for name, values in allowed.items())
+    )
+
+
+def _ack_modes(bench: Bench, spec: ProduceLoad) -> None:
+    _write_batches(bench, spec, "16 KB")
+    latency(bench, spec, ["one"], ["1", "all"], ["raw"])
+
 
 def _batches(bench: Bench, spec: ProduceLoad) -> None:
-    for size, batch_bytes in BATCH_BYTES.items():
-        bench.context = {"batches": size}
-        throughput(bench, _in_batches(spec, batch_bytes), ACKS, [_PARTITIONS], ["raw"])
-    bench.context = {}
+    _write_batches(bench, spec, "1 MB")
     consume(bench, _in_batches(spec, BATCH_BYTES["16 KB"]), ["raw"], _READ_MEGABYTES)
+
+
+def _write_batches(bench: Bench, spec: ProduceLoad, size: str) -> None:
+    bench.context = {"batches": size}
+    throughput(bench, _in_batches(spec, BATCH_BYTES[size]), ACKS, [_PARTITIONS], ["raw"])
+    bench.context = {}
 
 
 def _in_batches(spec: ProduceLoad, batch_bytes: int) -> ProduceLoad:
     return replace(spec, batch_records=records_in(batch_bytes, spec.record_bytes))
 
 
-def _requests(bench: Bench, spec: ProduceLoad) -> None:
-    latency(bench, spec, ["one"], ["1", "all"], ["raw"])
+def _kafka_tools(bench: Bench, spec: ProduceLoad) -> None:
+    for target in bench.targets:
+        bench.warm(target, replace(spec, bootstrap=target.bootstrap))
     kafka_tools(bench, int(_TOOL_RECORDS * spec.seconds), _RECORD_BYTES)
 
 
-def _synced(bench: Bench, spec: ProduceLoad) -> None:
-    for target in bench.targets:  # syncs would slow the many small requests of this warm-up
-        bench.warm(target, replace(spec, bootstrap=target.bootstrap))
+def _services(bench: Bench, spec: ProduceLoad) -> None:
+    """These loads share one warm-up. The failover comes last, because it restarts brokers."""
+    applications({"services": APPLICATIONS["services"]}, bench, spec)
     bench.topic_config["flush.messages"] = "1"
     applications({"synced": SYNCED}, bench, spec)
+    del bench.topic_config["flush.messages"]
+    probing = replace(
+        ProbeLoad.like(spec), partitions=1, rate=_FAULT_RATE, seconds=_FAILOVER_SECONDS
+    )
+    failover(bench, probing, ["kill"], ["raw"])
 
 
 def _clients(bench: Bench, spec: ProduceLoad) -> None:
@@ -113,15 +147,6 @@ def _clients(bench: Bench, spec: ProduceLoad) -> None:
 
 def _impaired(bench: Bench, spec: ProduceLoad) -> None:
     impaired(bench, replace(spec, rate=_FAULT_RATE), [NO_MAJORITY, SLOW_BROKER])
-
-
-def _failover(bench: Bench, spec: ProduceLoad) -> None:
-    for target in bench.targets:
-        bench.warm(target, replace(spec, bootstrap=target.bootstrap))
-    probing = replace(
-        ProbeLoad.like(spec), partitions=1, rate=_FAULT_RATE, seconds=_FAILOVER_SECONDS
-    )
-    failover(bench, probing, ["kill"], ["raw"])
 
 
 def _footprint(bench: Bench, spec: ProduceLoad) -> None:
@@ -142,28 +167,58 @@ _PAIRS = replace(
 _APART = replace(_BOTH, delay_ms=ROUND_TRIP_MS / 2)
 _WARM = "Kafka first repeated the loads until its JVMs had stopped compiling."
 _LEVEL = f"{_WARM} Each measurement began with a synced page cache and freshly freed memory."
+_OTHER_APPLICATIONS = {name: load for name, load in APPLICATIONS.items() if name != "services"}
 PARTS = {
-    "applications": Part(("applications",), ((_BOTH, partial(applications, APPLICATIONS)),), _WARM),
-    "clients": Part(
-        ("clients",), ((replace(_BOTH, compare=()), _clients),), "The clients took turns."
+    "ack-modes": Part(
+        _of("throughput", batches=["16 KB"]) + _of("latency"),
+        _BOTH,
+        _ack_modes,
+        _LEVEL,
+        writes_much=True,
     ),
-    "batches": Part(("batches",), ((_BOTH, _batches),), _LEVEL, writes_much=True),
-    "requests": Part(("single", "kafka-tools"), ((_BOTH, _requests),), _LEVEL, writes_much=True),
-    "deployments": Part(
-        ("deployments",),
-        ((_APART, partial(applications, {"distant": DISTANT})), (_BOTH, _synced)),
+    "services": Part(
+        _of("application", load=["services", "synced"]) + _of("failover"),
+        _BOTH,
+        _services,
         _WARM + " A flush of the disk took {flush_ms:.2f} ms.",
     ),
-    "history": Part(("history",), ((_PAIRS, history),), _WARM),
-    "failures": Part(
-        ("failures",), ((replace(_BOTH, separate_roles=True), _impaired), (_BOTH, _failover)), _WARM
+    "distant": Part(
+        _of("application", load=["distant"]),
+        _APART,
+        partial(applications, {"distant": DISTANT}),
+        _WARM,
     ),
-    "footprint": Part(("footprint",), ((_BOTH, _footprint),), "Both clusters were new."),
+    "footprint": Part(_of("footprint"), _BOTH, _footprint, "Both clusters were new."),
+    "replays": Part(_of("history", load=REPLAYS), _PAIRS, replays, _WARM),
+    "history": Part(
+        tuple(figure for figure in _of("history") if figure.case["load"] not in REPLAYS),
+        _PAIRS,
+        history,
+        _WARM,
+    ),
+    "batches": Part(
+        _of("throughput", batches=["1 MB"]) + _of("consume"),
+        _BOTH,
+        _batches,
+        _LEVEL,
+        writes_much=True,
+    ),
+    "applications": Part(
+        _of("application", load=_OTHER_APPLICATIONS),
+        _BOTH,
+        partial(applications, _OTHER_APPLICATIONS),
+        _WARM,
+    ),
+    "kafka-tools": Part(TABLES["kafka-tools"], _BOTH, _kafka_tools, _LEVEL, writes_much=True),
+    "failures": Part(_of("impaired"), replace(_BOTH, separate_roles=True), _impaired, _WARM),
+    "clients": Part(
+        _of("clients"), replace(_BOTH, compare=()), _clients, "The clients took turns."
+    ),
 }
 
 
 class SteadyBench(Bench):
-    """Adds rounds to a case that still gets faster, up to twice as many; the last ones count."""
+    """Adds rounds to a case that still gets faster, up to ``ROUNDS`` more; the last ones count."""
 
     def turns(self, cases: Sequence[C], *, warm_up: bool = True) -> Iterator[tuple[int, Target, C]]:
         """Raises PegelError: Kafka does not get warm, or a load has failed."""
@@ -181,7 +236,7 @@ class SteadyBench(Bench):
         self, rows_by_case: Sequence[list[Row]], *, warm_up: bool
     ) -> Iterator[tuple[int, Target, int]]:
         yield from super().turns(range(len(rows_by_case)), warm_up=warm_up)
-        for number in range(self.rounds + 1, 2 * self.rounds + 1):
+        for number in range(self.rounds + 1, self.rounds + ROUNDS + 1):
             cold = [i for i, rows in enumerate(rows_by_case) if still_improve(rows, self.rounds)]
             for target, index in order(number, self.targets, cold):
                 if not self.interrupt.asked:
@@ -210,21 +265,18 @@ def measure(part: Part, effort: Effort, watcher: Watcher, interrupt: Interrupt) 
         json_values=True,
         seconds=effort.seconds,
     )
-    reports = []
-    for plan, work in part.stages:
-        with _clusters(plan, watcher, interrupt) as found:
-            bench = (_LevelBench if part.writes_much else SteadyBench)(
-                found,
-                watcher,
-                interrupt,
-                {},
-                first_warm_up=effort.first_warm_up,
-                rounds=effort.rounds,
-                topic_config=dict(TOPIC_CONFIG),
-            )
-            work(bench, spec)
-        reports.append(bench.report)
-    return replace(reports[-1], rows=[row for report in reports for row in report.rows])
+    with _clusters(part.plan, watcher, interrupt) as found:
+        bench = (_LevelBench if part.writes_much else SteadyBench)(
+            found,
+            watcher,
+            interrupt,
+            {},
+            first_warm_up=effort.first_warm_up,
+            rounds=effort.rounds,
+            topic_config=dict(TOPIC_CONFIG),
+        )
+        part.work(bench, spec)
+    return bench.report
 
 
 @contextlib.contextmanager

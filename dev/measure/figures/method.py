@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable
 
-from dev.measure.figures.catalogue import TABLES
 from dev.measure.figures.result import Result, Run
 
 # The commit has an item of its own.
@@ -13,7 +12,7 @@ _COMMIT_IN_VERSION = re.compile(r"\+g[0-9a-f]+")
 
 
 def method(result: Result) -> str:
-    """Return a Markdown list. A fact that holds only for some tables names them."""
+    """Return a Markdown list. A fact that holds only for some parts names them."""
     programs = max(run.other_programs for run in result.runs)
     stolen = max(run.stolen for run in result.runs)
     items = {
@@ -32,14 +31,13 @@ def _facts(result: Result, sentences_of: Callable[[Run], Iterable[str]]) -> str:
         for sentence in sentences_of(run):
             runs_by_sentence.setdefault(sentence, []).append(run)
     return " ".join(
-        f"{sentence}." if len(runs) == len(result.runs) else f"{sentence} ({_tables(runs)})."
+        f"{sentence}." if len(runs) == len(result.runs) else f"{sentence} ({_parts(runs)})."
         for sentence, runs in runs_by_sentence.items()
     )
 
 
-def _tables(runs: Iterable[Run]) -> str:
-    keys = {key for run in runs for key in run.figures}
-    return ", ".join(name for name, figures in TABLES.items() if figures[0].key in keys)
+def _parts(runs: Iterable[Run]) -> str:
+    return ", ".join(sorted(run.part for run in runs))
 
 
 def _machine(run: Run) -> list[str]:

@@ -33,6 +33,7 @@ class Run:
             programs, and to other virtual machines.
         other_programs_peak: the share of other programs in their busiest period.
         conditions: how the systems were prepared, in sentences.
+        part: the name by which ``make figures`` selects it.
         python_optimized: whether the interpreter was built with its optimizations.
     """
 
@@ -47,6 +48,7 @@ class Run:
     stolen: float
     conditions: str
     figures: Values
+    part: str
     python_optimized: bool = False
 
 

@@ -7,7 +7,7 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 from enum import Enum, auto
-from statistics import median
+from statistics import median, variance
 
 from dev.measure.figures.catalogue import (
     BROKERS,
@@ -26,6 +26,9 @@ from pegel_bench.results.result import summarize
 EQUAL_BELOW = 1.1
 # If the rounds of one system differ by this factor, a ratio would say nothing.
 UNSTEADY_FROM = 5.0
+_COARSE_FROM = 2.0  # See ``_ratio``.
+# For normal errors, a median's standard error is this multiple of a mean's.
+_MEDIAN_ERROR = math.sqrt(math.pi / 2)
 _PAGE = "docs/reference/performance.md"  # as the README links to it
 _REBUILT_GB = 100
 _UNMEASURED = "No figures are published for this yet; `make figures` measures them."
@@ -168,15 +171,15 @@ def _cell(values: Sequence[float]) -> str:
 
 
 def _verdict(figure: Figure, result: Result) -> str:
-    ratio, is_unsteady = advantage(figure, result), _is_unsteady(figure, result)
+    is_unsteady = _is_unsteady(figure, result)
     no_ratio = "the rounds vary too much for a ratio"
     match _outcome(figure, result):
         case _Outcome.WIN if is_unsteady:
             return f"{figure.better} in every round; {no_ratio}"
         case _Outcome.WIN:
-            return f"{_number(ratio)} × {figure.better}"
+            return f"{_ratio(figure, result)} × {figure.better}"
         case _Outcome.OVERLAPPING:
-            return f"{_number(ratio)} × {figure.better}, but the ranges overlap"
+            return f"{_ratio(figure, result)} × {figure.better}, but the ranges overlap"
         case _Outcome.EQUAL:
             return "about equal"
         case _Outcome.UNDECIDED:
@@ -184,7 +187,25 @@ def _verdict(figure: Figure, result: Result) -> str:
         case _Outcome.LOSS if is_unsteady:
             return f"**{figure.worse}**; {no_ratio}"
         case _Outcome.LOSS:
-            return f"**{_number(1 / ratio)} × {figure.worse}**"
+            return f"**{_ratio(figure, result)} × {figure.worse}**"
+
+
+def _ratio(figure: Figure, result: Result) -> str:
+    """The larger median by the smaller one, with as many digits as the rounds support.
+
+    That is one digit if two standard errors reach half a unit of that digit, and else two. A ratio
+    below 2 keeps its second digit, without which it would say nothing.
+    """
+    ratio = max(advantage(figure, result), 1 / advantage(figure, result))
+    squared_errors = (
+        variance(map(math.log, rounds)) / len(rounds)
+        for rounds in _compared(figure, result)
+        if len(rounds) > 1
+    )
+    margin = 2 * ratio * _MEDIAN_ERROR * math.sqrt(sum(squared_errors))
+    if ratio >= _COARSE_FROM and margin >= 10 ** math.floor(math.log10(ratio)) / 2:
+        return f"about {float(f'{ratio:.1g}'):,.0f}"
+    return _number(float(f"{ratio:.2g}"))
 
 
 def _number(value: float) -> str:
