@@ -8,17 +8,13 @@ WHEELS := --prefer-binary --constraint $(LOCKED)
 INSTALLED := $(VENV)/.installed
 TESTABLE := $(VENV)/.testable
 STAMP := $(VENV)/.complete
-WORKERS ?= 4
-PYTEST := $(BIN)/python -m pytest --dist worksteal -q
+WORKERS ?= $(shell $(PYTHON) -B -c 'from dev.tools import WORKERS; print(WORKERS)')
 TOOL := $(BIN)/python -m dev
-REAL := (java or prometheus or browser)
-# Each takes minutes, most of them waiting for MirrorMaker's timeouts.
-MIRROR_MAKER_TESTS := tests/system/interop/test_java_mirror.py
 
 .DEFAULT_GOAL := help
 # These tools of `make tool` can also be run as targets.
 TOOL_TARGETS := aged chaos check-monitoring clients compare-clients debezium exactly-once facade jobs \
-	mirror mirrormaker patroni quick scale sensitivity site soak test-campaigns test-first-tier \
+	mirror mirrormaker patroni quick sensitivity site soak test-first-tier \
 	test-long test-new-seeds test-real test-released
 .PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile) $(TOOL_TARGETS)
 
@@ -74,7 +70,7 @@ monitor: $(INSTALLED) ## run a cluster with Prometheus (and Alertmanager and Gra
 	@exec $(BIN)/python -m grafana.monitor $(if $(FETCH),--fetch) $(ARGS)
 
 test: $(if $(ARGS),$(STAMP),$(VENV)/.compiled) ## run the first tier of tests, in about five minutes; or run pytest with ARGS=tests/broker/log
-	$(PYTEST) -n $(WORKERS) $(or $(ARGS),-m 'not (ci or nightly)')
+	$(if $(ARGS),$(BIN)/python -m pytest --dist worksteal -q -n $(WORKERS) $(ARGS),$(TOOL) test-first-tier)
 
 # Without this rule, make would find the folder of that name, and report success.
 tests: test
@@ -124,29 +120,18 @@ image: $(STAMP) ## build the container image, and run Compose files with it (opt
 	@if ! command -v podman > /dev/null || [ "$$(id -u)" != 0 ]; then echo "skipped: needs podman, and root"; else \
 		podman build $(BUILD) --tag pegel --file deploy/Containerfile . \
 		&& PEGEL_TEST_IMAGE=pegel unshare --net sh -c 'ip link set lo up && exec "$$@"' - \
-			$(BIN)/python -m pytest -q -m long tests/deploy/test_image.py; fi
+			$(TOOL) test-image; fi
 
 clean: ## remove what setup and tests created
-	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .hypothesis site
+	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .hypothesis .nightly site
 
 ##@ More tests
 
-# Runs the tests with the marker $(1) that need no real program; and those that do.
-WITHOUT_PROGRAMS = $(PYTEST) -n $(WORKERS) -m '$(1) and not ($(REAL) or monitoring)'
-WITH_PROGRAMS = $(BIN)/python -m dev.install_programs java prometheus browser \
-	&& $(PYTEST) -n 2 -m '$(1) and $(REAL) and not monitoring' --ignore $(MIRROR_MAKER_TESTS)
-
 test-ci: $(STAMP) $(VENV)/.compiled ## run the second tier: more cases, the compiled build, upgrades and real programs (needs Java, Maven and Chromium)
-	$(call WITHOUT_PROGRAMS,ci and not nightly)
-	$(call WITH_PROGRAMS,ci and not nightly)
+	$(TOOL) test-second-tier
 
-test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier: the slowest tests, those of the last release, new seeds and campaigns (also needs Go, npm, kcat, PostgreSQL, Patroni, systemd-nspawn, etcd and root; and Debian with a cross-compiler for arm64, or WITHOUT_ARM=1)
-	$(call WITHOUT_PROGRAMS,nightly)
-	$(call WITH_PROGRAMS,nightly)
-	$(TOOL) test-released
-	$(TOOL) test-new-seeds
-	$(TOOL) test-campaigns
-	$(if $(WITHOUT_ARM),,$(TOOL) arm)
+test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier, which takes hours: the slowest tests, new seeds, campaigns, and each tool (ARGS=--list shows the parts and what they lack here; ARGS='PART PART' runs some)
+	@exec $(BIN)/python -m dev.nightly $(if $(WITHOUT_ARM),--without arm) $(ARGS)
 
 release-gate: $(STAMP) ## build the last commit's wheel, and test it outside the checkout (needs Linux; ARGS='--wheel FILE', ARGS=--help)
 	@exec $(BIN)/python -m dev.release_gate $(ARGS)

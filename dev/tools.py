@@ -6,6 +6,7 @@ A step is a module with its arguments, written as in the shell: ``NAME=VALUE`` m
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 import time
@@ -44,14 +45,39 @@ class Tool:
         return [shlex.split(_VARIABLE.sub(replace, step)) for step in self.steps]
 
 
-def _pytest(markers: str, workers: str = "{WORKERS:-4}") -> str:
+def _cores() -> int:
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+
+
+# The number of pytest's processes. Tests wait about half of the time, and each process needs
+# memory for its clusters.
+WORKERS = min(2 * _cores(), 16)
+
+
+def _pytest(markers: str, workers: str = f"{{WORKERS:-{WORKERS}}}") -> str:
     return f"pytest --dist worksteal -q -n {workers} -m '{markers}'"
 
 
-# Each of these tests takes minutes, most of them waiting for MirrorMaker's timeouts.
-_MIRROR_MAKER = "tests/system/interop/test_java_mirror.py"
+# Only these expressions say which tests a tier has. Together they must select each test exactly
+# once, whatever its markers are.
 _REAL = "(java or prometheus or browser)"
-_FIRST_TIER = _pytest("not (ci or nightly)")
+FIRST_TIER_MARKERS = "not (ci or nightly)"
+_SECOND = "ci and not nightly"
+_THIRD = "nightly and not (image or mirrormaker)"
+_FIRST_TIER = _pytest(FIRST_TIER_MARKERS)
+_SECOND_TIER = (
+    _pytest(f"{_SECOND} and not ({_REAL} or monitoring)"),
+    "dev.install_programs java prometheus browser",
+    # These tests run alone, because other tests' load would raise alerts.
+    _pytest(f"{_SECOND} and monitoring", workers="0"),
+    _pytest(f"{_SECOND} and {_REAL} and not monitoring", workers="2"),
+)
+_SLOW = _pytest(f"{_THIRD} and not ({_REAL} or monitoring)")
+_SLOW_REAL = _pytest(f"{_THIRD} and {_REAL} and not monitoring", workers="2")
+_ALERTS = _pytest(f"{_THIRD} and monitoring", workers="0")
+_MIRROR_MAKER = _pytest("nightly and mirrormaker and not image", workers="0")
+_IMAGE = _pytest("nightly and image", workers="0")
+
 _FOR_TESTS = (DEVELOPMENT, ALL_TESTS)
 _FOR_MEASURING = (DEVELOPMENT, COMPILED_MODULES)
 # The default is the time in seconds, so that the seeds of two runs do not overlap.
@@ -64,15 +90,30 @@ _TESTS = {
         needs=(ALL_TESTS,),
     ),
     "test-first-tier": Tool("the same as `make test`", _FIRST_TIER, needs=(ALL_TESTS,)),
+    "test-second-tier": Tool("the same as `make test-ci`", *_SECOND_TIER, needs=_FOR_TESTS),
+    "test-slow": Tool("the third tier's tests that need no real program", _SLOW, needs=_FOR_TESTS),
+    "test-slow-real": Tool(
+        "the third tier's tests with Apache Kafka, Prometheus and Chromium",
+        "dev.install_programs java prometheus browser",
+        _SLOW_REAL,
+        needs=_FOR_TESTS,
+    ),
+    "test-alerts": Tool(
+        "the third tier's tests of alerts, the runbook and dashboards (npm, Go)",
+        "dev.install_programs prometheus browser",
+        _ALERTS,
+        needs=_FOR_TESTS,
+    ),
+    "test-image": Tool("the tests that `make image` runs, for PEGEL_TEST_IMAGE=NAME", _IMAGE),
     "test-long": Tool(
         "the tests of the later tiers that need no real program",
-        _pytest(f"(ci or nightly) and not ({_REAL} or monitoring)"),
+        _pytest(f"(ci or nightly) and not ({_REAL} or monitoring or image)"),
         needs=_FOR_TESTS,
     ),
     "test-real": Tool(
         "the tests with Apache Kafka, Prometheus and Chromium",
         "dev.install_programs java prometheus browser",
-        f"{_pytest(f'{_REAL} and not monitoring', workers='2')} --ignore {_MIRROR_MAKER}",
+        _pytest(f"{_REAL} and not (monitoring or mirrormaker)", workers="2"),
         needs=_FOR_TESTS,
     ),
     "test-released": Tool(
@@ -87,25 +128,6 @@ _TESTS = {
         f"dev.simulation.cluster --first {_NEW_SEED}0 --seeds 50",
         f"dev.fuzz --seed {_NEW_SEED} --seconds 60 --unguided",
         needs=_FOR_TESTS,
-    ),
-    "test-campaigns": Tool(
-        "short versions of the campaigns that no test runs (root)",
-        "dev.campaigns.programs.etcd_answers",
-        "dev.campaigns.programs.debezium",
-        "dev.campaigns.registry --seconds 20",
-        "dev.campaigns.mirror.backlog --megabytes 300 900",
-        "dev.campaigns.mirror.move --seconds 10",
-        "dev.campaigns.small_site --times 2",
-        "dev.campaigns.small_site.churn --minutes 1 --partitions 1000",
-        "dev.campaigns.small_site.full",
-        "dev.campaigns.ordinary_life --minutes 3",
-        "dev.campaigns.kubernetes.rolling_update",
-        "dev.campaigns.corrected --times 1 --workers 0 -k test_each_order_once",
-        "dev.campaigns.overload --seconds 90",
-        "dev.campaigns.mirror.outage --kills 3 --down 30",
-        "dev.campaigns.mirror.slow --rate 128",
-        "dev.campaigns.programs.patroni",
-        "dev.campaigns.rehearsal",
     ),
     "check-monitoring": Tool(
         "cause each alert, follow the runbook, check the dashboards (npm, Go)",
@@ -192,6 +214,9 @@ _CAMPAIGNS = {
         "replace the manifests' pods under load, with stale DNS (root)",
         "dev.campaigns.kubernetes.rolling_update",
     ),
+    "rehearsal": Tool(
+        "follow the deployment page on hosts with systemd (root)", "dev.campaigns.rehearsal"
+    ),
 }
 
 _OTHER_SOFTWARE = {
@@ -202,10 +227,7 @@ _OTHER_SOFTWARE = {
         "compare other clients' transactions on Kafka and Pegel (Java, Go)",
         "dev.compatibility.clients {ONLY:-}",
     ),
-    "mirrormaker": Tool(
-        "copy between Kafka and Pegel with MirrorMaker 2 (Java)",
-        f"pytest -q -m java {_MIRROR_MAKER}",
-    ),
+    "mirrormaker": Tool("copy between Kafka and Pegel with MirrorMaker 2 (Java)", _MIRROR_MAKER),
     "debezium": Tool(
         "copy a table with Debezium while brokers die (Java, PostgreSQL)",
         "dev.campaigns.programs.debezium",
@@ -220,10 +242,6 @@ _OTHER_SOFTWARE = {
     "etcd-answers": Tool(
         "compare the responses of etcd and Pegel (etcd)", "dev.campaigns.programs.etcd_answers"
     ),
-    "api-server": Tool(
-        "apply the manifests to a real control plane (root, etcd, Kubernetes)",
-        "dev.campaigns.kubernetes.api_server",
-    ),
 }
 
 _MEASUREMENTS = {
@@ -232,10 +250,6 @@ _MEASUREMENTS = {
         "pegel bench clients --lines --rounds 5",
         needs=_FOR_MEASURING,
     ),
-    "scale": Tool(
-        "measure the controller with 1,000 brokers and 100,000 partitions", "dev.simulation.scale"
-    ),
-    "check-cost": Tool("measure what the background check of logs costs", "dev.measure.check_cost"),
     "disk-writes": Tool(
         "measure what a quiet node writes to its device (root)", "dev.measure.disk_writes"
     ),

@@ -18,8 +18,9 @@ from typing import NamedTuple
 import pytest
 
 from dev.mutants.sources import MODULES, RESULTS, functions, imported, rewritten, statements
+from dev.tools import FIRST_TIER_MARKERS
 
-FIRST_TIER = ["-q", "-m", "not (ci or nightly)", "--tb=native", "-p", "no:cacheprovider"]
+FIRST_TIER = ["-q", "-m", FIRST_TIER_MARKERS, "--tb=native", "-p", "no:cacheprovider"]
 # Stands in the place of a test, for the statements that run before any test.
 IMPORTS = "imports"
 _RECORD = RESULTS / "reach.jsonl"

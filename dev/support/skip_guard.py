@@ -15,7 +15,6 @@ import pytest
 VARIABLE = "PEGEL_TEST_NO_SKIPS"
 # Regular expressions for the test's id, and for the reason.
 _EXPECTED = (
-    (r"deploy/test_image\.py", "run make image"),
     (r"client/suite/.*\[kafka", "what only Pegel has|this system has"),
     (r"interop/test_clients\.py", "needs brokers that may be killed"),
     (r"process/test_data_directories\.py", "/dev/fuse"),

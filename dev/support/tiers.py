@@ -1,7 +1,8 @@
 """Helpers that give some cases of a test the marker of a later tier, ``ci`` or ``nightly``.
 
 As a pytest plugin, it adds ``ci`` where another marker implies it, and applies the ``pytestmark``
-of a ``conftest.py`` to all tests in its folder.
+of a ``conftest.py`` to all tests in its folder. The steps in ``dev/tools.py`` select each tier's
+tests by these markers.
 """
 
 from __future__ import annotations

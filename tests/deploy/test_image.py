@@ -16,7 +16,8 @@ from tests.deploy.podman import IMAGE, Podman, podman
 
 pytestmark = [
     pytest.mark.process,
-    pytest.mark.long,
+    pytest.mark.image,
+    pytest.mark.nightly,
     pytest.mark.skipif(not IMAGE, reason="PEGEL_TEST_IMAGE names no image: run make image"),
 ]
 # As users write it, with KRaft and with ZooKeeper.

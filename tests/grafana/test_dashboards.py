@@ -298,6 +298,7 @@ def _typescript(number: int, dashboard: dict[str, Any]) -> str:
 
 
 @pytest.mark.monitoring
+@pytest.mark.nightly
 def test_grafanas_own_types_accept_every_dashboard(tmp_path: Path) -> None:
     home = _schema(tmp_path)
     folder = home / "check"

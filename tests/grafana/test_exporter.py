@@ -258,6 +258,7 @@ def _version(program: str) -> str:
 
 
 @pytest.mark.monitoring
+@pytest.mark.nightly
 def test_kafka_exporter_has_the_same_values(
     cluster: LocalCluster, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -13,9 +13,9 @@ import pytest
 
 from dev.support.prometheus import tool
 from grafana.programs import ROOT
-from tests.grafana.theatre import MARKS
+from tests.grafana.theatre import QUICK_MARKS
 
-pytestmark = MARKS
+pytestmark = QUICK_MARKS
 NOBODY = 65534
 PYTHON = "/usr/bin/python3"  # another one may be in a home directory
 

@@ -32,7 +32,7 @@ from pegel.runtime.free_ports import Ports
 from pegel_broker.local_cluster.layout import PASSWORD_FILE, Layout, NodeLayout
 from pegel_deploy.monitor import command, configuration, grafana_settings, programs, stack
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
-from tests.grafana.theatre import MARKS
+from tests.grafana.theatre import QUICK_MARKS
 
 
 @pytest.fixture
@@ -480,7 +480,7 @@ def ends(running: Running, how: signal.Signals, group: bool) -> None:
 
 
 class TestRuns:
-    pytestmark = MARKS
+    pytestmark = QUICK_MARKS
 
     def test_everything_starts_and_ends_with_sigterm(self, tmp_path: Path) -> None:
         with monitor(tmp_path) as running:

@@ -20,9 +20,9 @@ from dev.support.waiting import wait_until
 from pegel.admin.types import ConfigResourceType
 from pegel_broker.log.checkpoint_files import HIGH_WATERMARK_FILE, decode_offsets
 from tests.grafana.load import TOPIC
-from tests.grafana.theatre import HOST, IMBALANCE, MARKS, Scene, scene, small_disk
+from tests.grafana.theatre import HOST, IMBALANCE, QUICK_MARKS, Scene, scene, small_disk
 
-pytestmark = MARKS
+pytestmark = QUICK_MARKS
 
 
 @pytest.fixture(scope="module")
@@ -53,6 +53,7 @@ def test_a_broker_is_killed(stage: Scene) -> None:
     stage.clears()
 
 
+@pytest.mark.nightly
 def test_a_follower_is_throttled(stage: Scene) -> None:
     """It is running, but may copy only one byte per second: its partitions stay
     under-replicated."""
@@ -111,6 +112,7 @@ def _held_back(stage: Scene) -> None:
     assert "PegelUnderReplicated" in stage.stack.firing()
 
 
+@pytest.mark.nightly
 def test_a_consumer_stops_reading(stage: Scene) -> None:
     stage.load.stop_reading()
     stage.raises("PegelStalledConsumer", may=frozenset({"PegelLagGrowing"}), seconds=120)
@@ -118,6 +120,7 @@ def test_a_consumer_stops_reading(stage: Scene) -> None:
     stage.clears()
 
 
+@pytest.mark.nightly
 def test_an_event_loop_is_blocked(stage: Scene) -> None:
     """The process is paused for a third of a second, again and again."""
     victim = stage.another()
@@ -145,6 +148,7 @@ def test_an_event_loop_is_blocked(stage: Scene) -> None:
     stage.clears()
 
 
+@pytest.mark.nightly
 def test_an_unclean_election(stage: Scene) -> None:
     """The last in-sync replica is lost, another one is allowed to lead, and acknowledged records
     are lost."""
@@ -211,6 +215,7 @@ def test_an_unclean_election(stage: Scene) -> None:
     stage.clears()
 
 
+@pytest.mark.nightly
 def test_the_controllers_lose_their_majority(stage: Scene) -> None:
     first, second = list(stage.cluster.nodes)[:2]
     stage.cluster.kill(first)
@@ -251,6 +256,7 @@ def test_the_controllers_lose_their_majority(stage: Scene) -> None:
         starting.wait(20)
 
 
+@pytest.mark.nightly
 def test_a_disk_is_nearly_full(tmp_path: Path) -> None:
     """On its own small file system."""
     with (

@@ -1,7 +1,7 @@
 """A running cluster under load with a real Prometheus, in which tests cause problems.
 
-Times in the rules are divided by ``SPEED``. All scenarios together take minutes, so they run only
-in ``make tool NAME=check-monitoring``.
+Times in the rules are divided by ``SPEED``. All scenarios together take long, so ``MARKS`` puts a
+test into the nightly tier. A test with ``QUICK_MARKS`` runs in CI.
 """
 
 from __future__ import annotations
@@ -23,7 +23,8 @@ from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from tests.grafana.load import Load
 
-MARKS = [pytest.mark.process, pytest.mark.prometheus, pytest.mark.monitoring]
+QUICK_MARKS = [pytest.mark.process, pytest.mark.prometheus, pytest.mark.monitoring]
+MARKS = [*QUICK_MARKS, pytest.mark.nightly]
 
 SPEED = 40
 SETTINGS = {

@@ -1,4 +1,4 @@
-"""The verdicts of the campaign for Flink and Spark, whose engines run outside the tiers."""
+"""The verdicts of the campaign for Flink and Spark, whose engines run only in the nightly tier."""
 
 from __future__ import annotations
 

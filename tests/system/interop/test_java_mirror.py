@@ -32,6 +32,7 @@ pytestmark = [
     pytest.mark.interop,
     pytest.mark.java,
     pytest.mark.process,
+    pytest.mark.mirrormaker,
     pytest.mark.nightly,
     pytest.mark.timeout(3600),
 ]

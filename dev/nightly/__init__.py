@@ -1,0 +1,1 @@
+"""The third tier, which ``make test-nightly`` runs part by part."""
