@@ -43,7 +43,7 @@ def _describe_tools() -> str:
 
 
 def _run(tool: Tool, arguments: tuple[str, ...]) -> NoReturn:
-    if subprocess.run(["make", "--question", *tool.needs], check=False).returncode:
+    if subprocess.run(["make", "--silent", "--question", *tool.needs], check=False).returncode:
         print("installing what this tool needs into .venv", file=sys.stderr, flush=True)
         _call(["make", "--silent", *tool.needs])
     if COMPILED_MODULES in tool.needs:
