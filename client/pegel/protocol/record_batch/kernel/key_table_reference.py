@@ -71,8 +71,22 @@ def find_key(entries: mmap, slots: memoryview, key: bytes, /) -> int:
     Raises:
         ValueError: the table has no free slot.
     """
-    _, _, at = _search(entries, slots, (1 << len(entries).bit_length()) - 1, key)
-    return _unpack_delta(entries, at - _DELTA_BYTES)[0] if at else -1
+    # This repeats ``_search``, because one more call for each record would be noticeable.
+    hashed, mask, position_mask = hash(key), len(slots) - 1, (1 << len(entries).bit_length()) - 1
+    slot, stride = hashed & mask, 0
+    while stride <= mask:
+        content = slots[slot]
+        at = content & position_mask
+        if at < _DELTA_BYTES:
+            return -1
+        if content - at == (hashed >> 32) & (_UINT32_MAX - position_mask):
+            name = VARINTS[len(key)] + key
+            if entries[at : at + len(name)] == name:
+                delta: int = _unpack_delta(entries, at - _DELTA_BYTES)[0]
+                return delta
+        stride += 1
+        slot = (slot + stride) & mask
+    raise ValueError("the table has no free slot")
 
 
 def are_latest(
