@@ -48,14 +48,16 @@ class Move:
         self.throttle = FetchThrottle(shared, self.clock)
         self.pause = 0.0
 
-    async def fetch(self, times=1, *, wait=0.0, rate=1e9, work=0.0, available=MOST) -> int:
+    async def fetch(
+        self, times=1, *, wait=0.0, rest=0.0, rate=1e9, work=0.0, available=MOST
+    ) -> int:
         """Returns the size of the next fetch."""
         for _ in range(times):
             await self.throttle.begin_turn(lambda: True)
             size = min(self.throttle.fetch_bytes(MOST), available)
-            heard_at = self.clock.now + wait
-            self.clock.now = answered_at = heard_at + size / rate
-            self.throttle.on_response(size, heard_at, float(self.has_clients))
+            arrivals = self.clock.now + wait, self.clock.now + wait + rest
+            self.clock.now = answered_at = arrivals[-1] + size / rate
+            self.throttle.on_response(size, arrivals, float(self.has_clients))
             self.throttle.end_turn()
             self.clock.now += work
             self.throttle.count_work(answered_at)
@@ -112,6 +114,12 @@ async def test_fetches_grow_in_steps_and_shrink_at_once():
     assert move.throttle.fetch_bytes(MOST) == FIRST_FETCH_BYTES
 
 
+async def test_a_leader_that_pauses_is_taken_neither_for_busy_nor_for_a_slow_link():
+    move = Move()
+    await move.fetch(2)
+    assert await move.fetch(20, rest=PAUSE_MAX) == MOST
+
+
 async def test_short_responses_do_not_prove_a_quick_link():
     assert await Move().fetch(20, available=1000) == FIRST_FETCH_BYTES
 
@@ -162,7 +170,7 @@ def test_recent_clients_count_as_present_and_followers_are_told():
     assert not follower.present_for()
 
 
-def reviewed(came_in: int, copied: int, times: int = 20) -> float:
+def reviewed(came_in: int, copied: int, times: int = 20) -> FollowerShare:
     """The share beside a busy leader, after reviews with so many records between two of them."""
     share, position, lag = FollowerShare(), 0, 10**9
     for n in range(times):
@@ -172,16 +180,19 @@ def reviewed(came_in: int, copied: int, times: int = 20) -> float:
         assert not share.review_due(now + REVIEW_SECONDS / 2)
         share.on_response(busy=True)
         position, lag = position + copied, lag + came_in - copied
-    return share.value
+    return share
 
 
 def test_a_move_that_makes_progress_keeps_its_pace():
-    assert reviewed(400, 1000, 10_000) == SHARE_MIN
+    assert reviewed(400, 1000, 10_000).value == SHARE_MIN
 
 
 @pytest.mark.parametrize("came_in", [600, 1000, 5000])
 def test_a_move_that_would_hardly_end_may_take_all_the_time(came_in):
-    assert reviewed(came_in, 1000) == 1
+    share = reviewed(came_in, 1000)
+    assert share.value == 1
+    share.on_change()
+    assert share.value == SHARE_MIN, "the next move is judged by itself"
 
 
 def test_a_lag_that_grows_with_the_partitions_does_not_speed_up_a_move():

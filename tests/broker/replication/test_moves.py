@@ -318,6 +318,22 @@ async def test_a_quota_on_either_side_keeps_fetches_small(responses, monkeypatch
 
 
 @pytest.mark.interpreted
+@pytest.mark.parametrize("is_cached", [True, False])
+async def test_a_leader_charges_a_whole_batch_to_a_low_quota(responses, is_cached):
+    async with Replicas(2) as replicas:
+        await with_history(replicas, 1, batches=3)
+        one = replicas.members[1]
+        one.disk.cached = is_cached
+        replicas.configure(leader_replication_throttled_replicas="*")
+        limit(replicas, "leader", 10)
+        move(replicas, replicas=(1, 2), adding=(2,), original=(1,))
+        replicas.tell()
+        await until(lambda: responses)
+        wait = one.manager.leader_limit.wait(one.world.clock.monotonic())
+    assert wait == pytest.approx(responses[0] / 10, rel=0.1)
+
+
+@pytest.mark.interpreted
 async def test_a_large_response_is_appended_no_faster_than_it_is_written(responses, monkeypatch):
     monkeypatch.setattr(move_pace, "FIRST_FETCH_BYTES", 10**7)
     async with Replicas(2) as replicas:

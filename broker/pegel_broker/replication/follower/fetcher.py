@@ -259,7 +259,7 @@ class ReplicaFetcher:
         """
         began, copier = self._clock.monotonic(), self._copier
         clients_for = response.throttle_time_ms / 1000
-        throttle.on_response(copier.response_bytes, self._leader.heard_at, clients_for)
+        throttle.on_response(copier.response_bytes, self._leader.arrivals, clients_for)
         throttle.end_turn()
         has_more = True
         while has_more:

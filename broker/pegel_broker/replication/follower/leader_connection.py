@@ -28,14 +28,14 @@ class LeaderConnection:
     task, and that task would be the most expensive part of a fetch.
 
     Attributes:
-        heard_at: when the first byte of the watched response arrived, or None if that is unknown.
+        arrivals: when the first two parts of the watched response arrived; empty if unknown.
     """
 
     def __init__(
         self, leader_id: int, world: World, metadata: MetadataCache, *, is_throttled: bool = False
     ) -> None:
         client_id = f"broker-{metadata.node_id}{MOVE_FETCHER if is_throttled else '-fetcher'}"
-        self.heard_at: float | None = None
+        self.arrivals: list[float] = []
         self._link = PeerLink(world, lambda: metadata.image, leader_id, client_id)
         self._on_late: Callable[[], None] | None = None  # of the awaited response
         self._loop = asyncio.get_running_loop()
@@ -88,13 +88,18 @@ class LeaderConnection:
         return answer
 
     def watch_next_response(self) -> None:
-        """Set ``heard_at`` for the next request, unless an earlier response would arrive first."""
-        self.heard_at = None
+        """Note the ``arrivals`` of the next response, unless an earlier one would come first."""
+        self.arrivals = []
         if self._connection is not None and not self._connection.in_flight:
-            self._connection.next_bytes().add_done_callback(self._on_heard)
+            self._watch(self._connection, self.arrivals)
 
-    def _on_heard(self, _: asyncio.Future[None]) -> None:
-        self.heard_at = self._now()
+    def _watch(self, connection: Connection, arrivals: list[float]) -> None:
+        connection.next_bytes().add_done_callback(partial(self._on_bytes, connection, arrivals))
+
+    def _on_bytes(self, connection: Connection, arrivals: list[float], _: object) -> None:
+        arrivals.append(self._now())
+        if len(arrivals) == 1 and not connection.closed:
+            self._watch(connection, arrivals)
 
     async def wait_for(
         self, answer: asyncio.Future[Answer], held_for: float, on_late: Callable[[], None]

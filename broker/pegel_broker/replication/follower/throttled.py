@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from pegel.runtime import Clock
@@ -82,11 +82,12 @@ class FetchThrottle:
             size = min(size, SMALL_FETCH_BYTES)
         return min(size, shared.limit.fetch_bytes)
 
-    def on_response(self, size: int, heard_at: float | None, clients_for: float) -> None:
+    def on_response(self, size: int, arrivals: Sequence[float], clients_for: float) -> None:
         """Note that this turn's response has arrived, with ``size`` bytes of records.
 
         Args:
-            heard_at: when the first byte of the response arrived, if that is known.
+            arrivals: when the first parts of the response arrived. A leader pauses after the first
+                part, so only the time from the second one on shows the rate of the link.
             clients_for: the seconds for which the leader's clients count as present.
         """
         shared, now = self._shared, self._now()
@@ -94,9 +95,9 @@ class FetchThrottle:
         if not size:
             return
         shared.limit.take(now, size)
-        if heard_at is not None:
-            waited = heard_at - self._turn_began
-            self._size.on_response(size, waited, now - heard_at)
+        if arrivals:
+            waited = arrivals[0] - self._turn_began
+            self._size.on_response(size, waited, now - arrivals[-1])
             is_busy = self._delays.is_busy(now, waited)
             shared.share.on_response(busy=is_busy and shared.clients.present_for() > 0)
         if shared.share.review_due(now):

@@ -340,7 +340,10 @@ class FollowerReader(FetchReader):
         if quota.wait(now) <= 0:
             end, most = log.log_end_offset, quota.fetch_bytes
             self._add_records(number, item, log, result, limit=end, response_bytes=most)
-            quota.take(now, self.size - before)
+            size = self.size - before
+            quota.take(now, size)
+            if number in self.pending:
+                self.pending[number].add_done_callback(partial(_settle_quota, self._context, size))
 
     def _acknowledge(self, item: FetchItem, replica: LocalReplica, *, in_sync: bool) -> None:
         """Record that the follower has all records from its log start to its fetch offset."""
@@ -361,6 +364,13 @@ class FollowerReader(FetchReader):
             context.isr.consider(replica)
         if replica.delayed_delete_records:
             context.record_deletion.on_progress(replica)
+
+
+def _settle_quota(context: ReadContext, reserved: int, read: asyncio.Future[ReadResult]) -> None:
+    """Charge what a read from disk has returned instead of the bytes that were reserved for it."""
+    has_failed = read.cancelled() or read.exception() is not None
+    size = 0 if has_failed else read.result().size
+    context.limit.take(context.clock.monotonic(), size - reserved)
 
 
 def _not_found(image: MetadataImage, item: FetchItem) -> PartitionFetchResult:

@@ -126,8 +126,8 @@ class FollowerShare:
         self._share = min(max(share, SHARE_MIN), SHARE_MAX)
 
     def on_change(self) -> None:
-        """Forget the progress that ``review`` last saw, because the partitions have changed."""
-        self._reviewed = None
+        """Forget what ``review`` has found, because the partitions have changed."""
+        self._reviewed, self._floor = None, SHARE_MIN
 
     def review_due(self, now: float) -> bool:
         return now - self._reviewed_at >= REVIEW_SECONDS
