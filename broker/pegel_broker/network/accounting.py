@@ -299,7 +299,7 @@ class Accounting:
         if longest == "send":
             return "its client does not read, or an earlier response was late"
         if not isinstance(slot.message, ProduceResponse):
-            return "it waited for the disk, for data or for the controller"
+            return "it waited for the disk, for data, for the controller or for a processor"
         errors: dict[int, int] = {}
         count_errors(slot.message, errors)
         replica = self._broker.replicas.replica(topic, partition)
@@ -339,7 +339,7 @@ def _whom_it_waited_for(leader: Leader, began: float, ended: float, timed_out: b
         return f"it waited for replicas, {names} left the ISR meanwhile; the ISR is {isr}"
     waited_for = [i for i in isr if i in followers]
     if not waited_for:
-        return f"it waited for this broker's disk; the ISR is {isr}"
+        return f"it waited for this broker's disk, or for a processor; the ISR is {isr}"
     if timed_out:  # it is still waiting, for the replica that is furthest behind
         last = min(waited_for, key=lambda i: (followers[i].log_end_offset, followers[i].fetched_at))
     else:  # the last fetch has completed it

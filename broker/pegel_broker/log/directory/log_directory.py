@@ -310,8 +310,8 @@ class LogDirectory:
         if self.unwritten_bytes and self.unwritten_bytes + size > MAX_UNWRITTEN_BYTES:
             raise LogError(
                 ErrorCode.REQUEST_TIMED_OUT,
-                f"the disk of {self.path} is too slow: {self.unwritten_bytes} bytes are waiting "
-                "to be written",
+                f"the disk of {self.path} is too slow, or the broker is short of processor time: "
+                f"{self.unwritten_bytes} bytes are waiting to be written",
             )
 
     def accept(self, log: WritableLog, base_offset: int, size: int, memory: int) -> None:
