@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 
@@ -24,6 +25,13 @@ CASES = {
     (NEVER, NEVER, 0.01): DiskState.STUCK,
     (NEVER, NEVER, 0.5): DiskState.UNKNOWN,
     (NEVER, NEVER, NEVER): DiskState.UNKNOWN,
+    # The last number is for the pings during the second wait.
+    (0.2, 0.2, 0.001, 0.2): DiskState.WORKING,  # the broker runs in bursts
+    (0.2, 0.2, 0.001, 0.06): DiskState.WORKING,  # it waits for a processor at each step
+    (0.5, 0.5, 0.001, 0.005): DiskState.SLOW,
+    (NEVER, NEVER, 0.001, 0.4): DiskState.UNKNOWN,
+    (NEVER, NEVER, 0.001, NEVER): DiskState.UNKNOWN,
+    (NEVER, NEVER, 0.001, 0.005): DiskState.STUCK,
 }
 
 
@@ -37,8 +45,16 @@ async def _respond(seconds: float, timeout: float) -> list[object]:
 class _Pegel:
     """A client, and its ``admin``."""
 
-    def __init__(self, first: float, second: float, without_disk: float) -> None:
+    def __init__(
+        self, first: float, second: float, without_disk: float, ping: float = 0.001
+    ) -> None:
         self.admin, self._disk, self._without_disk = self, [first, second], without_disk
+        self._ping = ping
+        metadata = SimpleNamespace(view=SimpleNamespace(brokers={1: "endpoint"}))
+        self._cluster = SimpleNamespace(metadata=metadata, pool=self)
+
+    async def ask(self, *_, timeout, **__):
+        return await _respond(self._ping, timeout)
 
     async def describe_log_dirs(self, brokers, timeout):
         return await _respond(self._disk.pop(0), timeout)

@@ -9,12 +9,16 @@ from typing import NamedTuple
 from pegel.admin.types import ConfigResourceType, LogDir
 from pegel.client import AsyncClient
 from pegel.errors import AuthorizationError, PegelError, RequestTimeoutError
+from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+from pegel.runtime.timeouts import retrieve
 from pegel_tools.health.optional_apis import if_supported
 
 # A disk is to blame if it takes this many times as long as a response that needs no disk.
 _BUSY = 4
 # After a time-out, the second attempt gets this share of the time.
 _SECOND_CHANCE = 1 / 3
+# Seconds between the requests that show whether a broker runs while its disk is asked.
+_PING_INTERVAL = 0.02
 
 
 class DiskState(Enum):
@@ -38,28 +42,30 @@ async def probe_disks(client: AsyncClient, broker: int, timeout: float, slow: fl
     """Ask how much room the disks have. A response after ``slow`` seconds is late.
 
     One late response is no proof, and neither are many of a broker that is busy. A disk is blamed
-    only if its broker answers another request promptly between two that are late.
+    only if its broker answers another request promptly between two that are late, and for the
+    part of the second wait in which the broker and this process were running. A process that is
+    short of processor time runs in bursts, so it can be prompt at one moment and late at the next.
     """
     try:
         first, took = await _ask_disks(client, broker, timeout)
         if first is not None and took < slow:
             return Disks(DiskState.WORKING, first)
-        excused = _BUSY * await _time_without_disk(client, broker, timeout)
+        round_trip = await _time_without_disk(client, broker, timeout)
+        excused = _BUSY * round_trip
         if first is not None and took < excused:
             return Disks(DiskState.WORKING, first)
         wait = timeout * _SECOND_CHANCE if first is None else timeout
-        second, took = await _ask_disks(client, broker, wait)
+        second, took, paused = await _ask_disks_and_ping(client, broker, wait, timeout, round_trip)
     except AuthorizationError:
         raise
     except PegelError as error:
         return Disks(DiskState.UNKNOWN, why=str(error))
     if first is None and second is None:
-        if excused < wait:
+        if excused < wait and paused < wait / 2:
             return Disks(DiskState.STUCK)
         return Disks(DiskState.UNKNOWN, why=f"broker {broker} did not respond in time")
-    return Disks(
-        DiskState.WORKING if took < max(slow, excused) else DiskState.SLOW, second or first
-    )
+    is_slow = took - paused >= max(slow, excused, paused)
+    return Disks(DiskState.SLOW if is_slow else DiskState.WORKING, second or first)
 
 
 async def _ask_disks(
@@ -73,6 +79,38 @@ async def _ask_disks(
         return await if_supported(asking, []), now() - began
     except RequestTimeoutError:
         return None, timeout
+
+
+async def _ask_disks_and_ping(
+    client: AsyncClient, broker: int, wait: float, timeout: float, round_trip: float
+) -> tuple[list[LogDir] | None, float, float]:
+    """Like ``_ask_disks``, and also return the seconds by which pings were late meanwhile."""
+    now = asyncio.get_running_loop().time
+    await _ping(client, broker, timeout)  # opens the connection
+    rounds: list[float] = []
+    asking = asyncio.create_task(_ask_disks(client, broker, wait))
+    asking.add_done_callback(retrieve)
+    try:
+        while not asking.done():
+            began = now()
+            await _ping(client, broker, timeout)
+            await asyncio.wait([asking], timeout=_PING_INTERVAL)
+            rounds.append(now() - began)
+    finally:
+        asking.cancel()
+    usual = round_trip + _PING_INTERVAL
+    return *asking.result(), sum(max(0.0, seconds - usual) for seconds in rounds)
+
+
+async def _ping(client: AsyncClient, broker: int, timeout: float) -> None:
+    """Use a connection of its own, because responses keep their order. Raises PegelError."""
+    cluster = client._cluster
+    if (endpoint := cluster.metadata.view.brokers.get(broker)) is None:
+        raise PegelError(f"broker {broker} is no longer live")
+    request = ApiVersionsRequest()
+    await cluster.pool.ask(
+        endpoint, request, ApiVersionsResponse, purpose="ping", timeout=timeout, max_version=0
+    )
 
 
 async def _time_without_disk(client: AsyncClient, broker: int, timeout: float) -> float:

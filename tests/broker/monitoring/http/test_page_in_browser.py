@@ -34,7 +34,9 @@ async def test_the_water_rises_in_a_browser() -> None:
             await gauge.get_by_text("safe 1,234").wait_for()
             await gauge.get_by_role("button", name="Why?").click()
             await gauge.get_by_text("broker 1 leads orders-0 in epoch 0").wait_for()
-            await page.get_by_role("button", name="中文").click()
+            shown = await page.locator("body").inner_text()
+            assert not [c for c in shown if c >= "\u2e80"], "a plain Linux has no Chinese font"
+            await page.get_by_role("button", name="Chinese").click()
             await gauge.get_by_text("安全 1,234").wait_for()
 
 

@@ -82,7 +82,7 @@ async def test_changes_in_a_browser(registry: SchemaRegistry) -> None:
             await page.get_by_role("link", name="Schemas").click()
             await page.get_by_role("link", name="orders-value").click()
             await page.locator("ins").get_by_text("<b>none</b>").wait_for()
-            await page.get_by_role("button", name="中文").click()
+            await page.get_by_role("button", name="Chinese").click()
             await page.get_by_text("新增 1 行，移除 0 行").wait_for()
             await page.get_by_role("link", name="shop/money.proto，版本 1").click()
             await page.get_by_role("heading", name="shop/money.proto").wait_for()

@@ -51,7 +51,7 @@ function App() {
       <nav>${Object.keys(views).map((view) => html`
         <a href=${`#/${view}`} aria-current=${view === chosen ? "page" : undefined}>${t(`nav.${view}`)}</a>`)}</nav>
       <span class=${`connection ${cluster.connection}`} role="status">${t(`connection.${cluster.connection}`)}</span>
-      <button class="link" lang=${language === "en" ? "zh-Hant" : "en"} onClick=${change}>${t("language.other")}</button>
+      <button class="link" lang="en" onClick=${change}>${t("language.other")}</button>
     </header>
     ${cluster.connection === "lost" && html`<p class="banner" role="alert">${t("connection.lostSince", { time: clockTime(cluster.lostAt) })}</p>`}
     ${cluster.connection === "live" && cluster.trouble && html`<p class="banner" role="alert">${t("trouble", { text: cluster.trouble })}</p>`}

@@ -3,7 +3,7 @@ const s = (n, one, many = `${one}s`) => `${n.toLocaleString("en")} ${n === 1 ? o
 export const en = {
   "nav.picture": "Water level",
   "nav.skip": "Skip to content",
-  "language.other": "中文",
+  "language.other": "Chinese", // in English, as many machines have no Chinese font
   "connection.connecting": "connecting",
   "connection.live": "live",
   "connection.lost": "connection lost",
