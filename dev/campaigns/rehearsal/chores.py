@@ -96,6 +96,9 @@ def rename_all_hosts(operator: Operator) -> None:
     _rename(operator, 3, host_name(3))  # it has joined with `quorum add` by now
     operator.plan()
     operator.install(*FIRST)
+    # The address with which it has joined still leads to the host, and so stays in use.
+    operator.do("cluster", "quorum", "remove", "3")
+    operator.do("cluster", "quorum", "add", f"3@{operator.name(3)}:9093")
     moved = {host: f"{operator.name(host)}:9093" for host in FIRST}
     until(lambda: _voters(operator) == moved, "the voters have their new addresses")
 
