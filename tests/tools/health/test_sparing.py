@@ -1,6 +1,6 @@
 """Whether the cluster can spare a node: the answer of health, and what install.sh makes of it."""
 
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 import pytest
 
@@ -40,6 +40,16 @@ def test_the_last_majority_is_needed_and_a_node_that_is_down_is_not():
     spared = [can_spare(Node("", {"node.id": node}), health) for node in "123"]
     assert spared == [False, False, True]
     assert not can_spare(Node("", {"node.id": "3"}), {"health": "healthy", "spare": None})
+
+
+@pytest.mark.parametrize(("missing_entries", "is_spared"), [(1, False), (0, True)])
+def test_a_voter_that_has_just_died_does_not_count_but_a_fenced_one_does(
+    missing_entries, is_spared
+):
+    third = replace(voter(3), log_end_offset=quorum().high_watermark - missing_entries)
+    for down, expected in ([3], is_spared), ([], True):
+        state = cluster(*down), quorum(voter(1), voter(2), third)
+        assert spare_nodes(*state, foresee(*state, [], {}))[0].can_spare == expected
 
 
 def test_only_a_node_that_is_down_is_spared_while_a_check_fails():

@@ -137,6 +137,11 @@ def foresee(
         voters = {v.node_id for v in quorum.voters}
         able = voters - {v.node_id for v in silent_voters(quorum)} - lagging_voters(quorum).keys()
         able.difference_update(stuck)
+        # A node that has just died is not silent yet, but lacks the entry that fenced its broker.
+        fenced = {b.node_id for b in cluster.brokers} - live
+        able -= fenced & {
+            v.node_id for v in quorum.voters if v.log_end_offset < quorum.high_watermark
+        }
     failures = _racks(cluster) if by_rack else [(Loss(n), {n}) for n in sorted(live | able)]
     failure_of = {node_id: place for place, (_, gone) in enumerate(failures) for node_id in gone}
     # After the loss of the active controller, any of these may be the next one.
