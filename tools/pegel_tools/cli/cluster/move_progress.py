@@ -6,6 +6,7 @@ import asyncio
 import sys
 import time
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from pegel.runtime.plurals import counted
@@ -61,6 +62,8 @@ async def apply(
             limit=limit,
         )
 
+    if not quiet:
+        await _name_limit(client, limit, timeout)
     try:
         if quiet:
             outcome = await go(lambda _: None)
@@ -84,6 +87,22 @@ async def apply(
     if not quiet:
         echo(f"moved {counted(len(planned), 'partition')}")
     return ""
+
+
+async def _name_limit(client: AsyncClient, limit: float | None, timeout: float) -> None:
+    """Say which limit applies. Without one of their own, moves inherit that of earlier moves."""
+    from pegel.errors import PegelError
+    from pegel_tools.balance.limit import read_limit
+
+    if limit is None:
+        with suppress(PegelError):  # other Kafka implementations have no such limit
+            limit = await read_limit(client.admin, timeout)
+    if limit is not None:
+        echo(
+            f"each broker copies at most {rate_text(max(limit, 1))}; "
+            "`pegel cluster moves --no-limit` removes this limit",
+            err=True,
+        )
 
 
 async def _with_bar(go: Go) -> ExecutionResult:
