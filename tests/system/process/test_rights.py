@@ -250,3 +250,29 @@ def test_errors_of_jobs_are_shown_only_to_those_who_may_read_them(cluster: Local
     with pegel.Client(cluster.bootstrap, credentials=pegel.Scram512("vera", "a secret")) as vera:
         wait_until(lambda: last_error(vera) is not None, "the user sees the group")
         assert last_error(vera) == ""
+
+
+def test_a_broker_with_hidden_topics_is_neither_called_empty_nor_removed() -> None:
+    with LocalCluster(brokers=3, rights=True, settings=PATIENT) as own:
+        with pegel.Client(own.bootstrap, credentials=own.credentials) as client:
+            client.admin.create_topic("secret", assignment={0: [1, 3]})
+            client.send("secret", b"x")
+            client.admin.set_user("ops", "a secret")
+        command(own, "rights", "allow", "ops", "alter", "--cluster")
+
+        def as_operator(*arguments: str) -> tuple[int, str]:
+            code, output = command_of("ops", "a secret", own, "cluster", *arguments)
+            return code, " ".join(output.split())
+
+        def is_refused(*arguments: str) -> bool:
+            code, output = as_operator(*arguments)
+            return code == 1 and "cannot see, such as secret" in output
+
+        wait_until(lambda: as_operator("drain", "2")[0] == 0, "an empty broker to be drained", WAIT)
+        assert is_refused("drain", "3")
+        own.terminate(3)
+        wait_until(lambda: is_refused("remove", "3"), "the removal to be refused", WAIT)
+        replacing = "replace", "3", "--voter", "4@127.0.0.1:1", "--dry-run"
+        wait_until(lambda: is_refused(*replacing), "the replacement to be refused", WAIT)
+        command(own, "rights", "allow", "ops", "describe", "secret")
+        wait_until(lambda: as_operator("drain", "3")[0] == 0, "the broker to be drained", WAIT)

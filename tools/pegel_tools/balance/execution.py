@@ -13,11 +13,14 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from pegel.admin.admin import Admin
+from pegel.client import AsyncClient
 from pegel.errors import PegelError
 from pegel.runtime.clock import Clock
+from pegel.runtime.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.balance.limit import read_limit, set_limit
-from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad
+from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad, PlanError
+from pegel_tools.copying.asking import hidden_topics
 
 # Default number of partitions that move at the same time.
 CONCURRENT_MOVES = 10
@@ -91,6 +94,24 @@ async def look(admin: Admin, timeout: float) -> Cluster:
             behind = tuple(b for b in replicas if b not in p.isr)
             partitions.append(PartitionLoad(key, replicas, size, behind, adding, p.leader >= 0))
     return Cluster(brokers, tuple(partitions), tuple(moving))
+
+
+async def check_nothing_hidden(
+    client: AsyncClient, found: Cluster, node: int, timeout: float
+) -> None:
+    """Raise a PlanError if broker ``node`` may have replicas of topics that this user cannot see.
+
+    Live brokers name all their replicas. One that is down may have any topic that the others have.
+    """
+    is_live = any(broker.node_id == node and broker.live for broker in found.brokers)
+    sizes = await replica_sizes(client.admin, timeout)
+    stored = {topic for topic, _, broker in sizes if broker == node or not is_live}
+    listed = {one.partition.topic for one in found.partitions}
+    if hidden := await hidden_topics(client, stored - listed):
+        raise PlanError(
+            f"broker {node} may have replicas of {counted(len(hidden), 'topic')} that this user "
+            f"cannot see, such as {min(hidden)}: use a login that may describe all topics"
+        )
 
 
 async def replica_sizes(admin: Admin, timeout: float) -> Sizes:

@@ -179,7 +179,7 @@ async def drain(
     pegel cluster drain 3
     pegel cluster drain 3 --limit 20MB/s   copy at most 20 MB/s to each broker
     """
-    from pegel_tools.balance.execution import look
+    from pegel_tools.balance.execution import check_nothing_hidden, look
     from pegel_tools.balance.planner import beyond_repair, plan
     from pegel_tools.dry_run.rights import check_move_rights
 
@@ -188,6 +188,7 @@ async def drain(
         is_down = any(b.node_id == node and not b.live for b in found.brokers)
         stuck = beyond_repair(found.brokers, found.partitions, node) if is_down else frozenset()
         planned = plan(found.brokers, found.partitions, leaving=[node], stuck=stuck, balance=False)
+        await check_nothing_hidden(client, found, node, timeout)
         if planned.moves or as_json:
             show_plan(planned, found, show_all=show_all, as_json=as_json, execute=execute)
         todo = found.with_moving(planned.moves, lambda move: node in move.removed)
@@ -466,7 +467,7 @@ async def remove(node: int, bootstrap: str, timeout: float) -> None:
     pegel cluster drain 3        then stop node 3, then
     pegel cluster remove 3
     """
-    from pegel_tools.balance.execution import look
+    from pegel_tools.balance.execution import check_nothing_hidden, look
 
     async with connect(bootstrap, timeout) as client:
         found = await look(client.admin, timeout)
@@ -483,6 +484,7 @@ async def remove(node: int, bootstrap: str, timeout: float) -> None:
         assert broker is not None
         if broker.live:
             fail(f"broker {node} is running and would register again: stop it first")
+        await check_nothing_hidden(client, found, node, timeout)
         quorum = await if_supported(client.admin.describe_quorum(timeout=timeout), None)
         voters = {voter.node_id for voter in quorum.voters} if quorum else set()
         await client.admin.unregister_broker(node, timeout=timeout)

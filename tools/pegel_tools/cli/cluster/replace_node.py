@@ -64,7 +64,7 @@ async def replace(
     pegel cluster replace
     pegel cluster replace 2 --voter 4@broker-4:9093
     """
-    from pegel_tools.balance.execution import look
+    from pegel_tools.balance.execution import check_nothing_hidden, look
     from pegel_tools.balance.planner import plan
     from pegel_tools.balance.replacement import (
         check_replaceable,
@@ -93,6 +93,8 @@ async def replace(
         elif voter is not None and parse_controller(voter)[0] not in voters:
             echo(f"--voter is not used: no controller has to take the place of node {lost}")
         leaving = [b.node_id for b in found.brokers if b.node_id == lost]  # none for an arbiter
+        if leaving:
+            await check_nothing_hidden(client, found, lost, timeout)
         planned = plan(found.brokers, found.partitions, leaving=leaving, balance=False)
         if not execute:
             await check_move_rights(client, timeout)
