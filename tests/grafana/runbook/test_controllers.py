@@ -132,6 +132,7 @@ def test_leaders_hang_repeatedly(trial: Trial, stage: Scene, tmp_path: Path) -> 
     look={
         "pegel_raft_follower_lag_entries": r'follower="\d".*} \d',
         "cat /proc/pressure/io": r"^some avg10=\d",
+        "cat /proc/pressure/cpu": r"^some avg10=\d",
         "iostat -x 1 2": r"Device +r/s",
     },
 )

@@ -160,6 +160,7 @@ async def _write(client: pegel.AsyncClient, topic: str, count_bytes: int) -> Non
     "PegelSlowFsync",
     look={
         "cat /proc/pressure/io": r"^some avg10=\d",
+        "cat /proc/pressure/cpu": r"^some avg10=\d",
         "iostat -x 1 2": r"Device +r/s",
         "pegel topics configs TOPIC": r"flush.messages +50",
     },
