@@ -14,6 +14,7 @@ from itertools import product
 
 from dev.measure.figures.catalogue import BATCH_BYTES, ROUND_TRIP_MS
 from dev.measure.figures.distance import distant
+from dev.measure.figures.memory import level_memory
 from dev.measure.figures.stored_topics import (
     FETCH_BYTES,
     FOLLOWER,
@@ -165,6 +166,7 @@ def _live_beside_replay(bench: Bench, site: _Site, spec: ProduceLoad) -> Figures
 
 
 def _move_beside_client(topic: StoredTopic, live: StoredTopic, spec: ProduceLoad) -> Figures:
+    level_memory()
     with _live_writes(live, spec) as waits:
         seconds_per_gb = _add_replica(topic)
     _remove_replica(topic)
@@ -173,6 +175,7 @@ def _move_beside_client(topic: StoredTopic, live: StoredTopic, spec: ProduceLoad
 
 def _move_alone(topic: StoredTopic) -> Figures:
     time.sleep(_CLIENT_GONE_AFTER)
+    level_memory()
     seconds_per_gb = _add_replica(topic)
     _remove_replica(topic)
     return {"s_per_gb": seconds_per_gb}

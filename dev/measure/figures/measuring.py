@@ -194,7 +194,7 @@ PARTS = {
         tuple(figure for figure in _of("history") if figure.case["load"] not in REPLAYS),
         _PAIRS,
         history,
-        _WARM,
+        _WARM + " Each move began with a synced page cache and freshly freed memory.",
     ),
     "batches": Part(
         _of("throughput", batches=["1 MB"]) + _of("consume"),

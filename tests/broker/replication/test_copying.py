@@ -103,7 +103,7 @@ async def test_a_large_response_is_appended_in_turns(is_throttled, monkeypatch):
     async with following(is_throttled=is_throttled) as follower:
         assert follower.receive(records=records, high_watermark=10, after_others=2) == 3
         assert follower.log.log_end_offset == follower.partition.leader_high_watermark == 10
-        assert follower.copier.appended_bytes == follower.stats.received_bytes == len(records)
+        assert follower.stats.received_bytes == len(records)
         assert (follower.copier.delays_fetch(), follower.copier.has_stored) == (True, True)
         await settle(follower.log)
         assert follower.is_fetched_next()

@@ -344,7 +344,7 @@ async def test_a_large_response_is_appended_no_faster_than_it_is_written(respons
         replicas.tell()
         await until(lambda: two.log.log_end_offset > 0)
         await turns()
-        assert two.log.log_end_offset * len(VALUE) < 2 * fetcher.THROTTLED_STEP_BYTES < responses[0]
+        assert two.log.log_end_offset * len(VALUE) <= 3 * fetcher.THROTTLED_STEP_BYTES < responses[0]
         assert not two.manager._fetchers._throttled.turn.locked(), "other leaders are not held up"
         two.queues.named("log-write").release()
         await replicas.until_identical()

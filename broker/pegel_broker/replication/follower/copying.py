@@ -63,12 +63,12 @@ class RecordCopier:
         on_resumed: called when a partition can be fetched again, after a pause or a truncation.
         on_stored: called when partitions are stored that the fetcher has not waited for.
         is_synced: whether all partitions sync each write.
-        step_bytes: a turn ends once ``appended_bytes`` has reached this number.
+        step_bytes: a turn ends once it has appended this many bytes.
 
     Attributes:
         response_bytes: the bytes of records in the current response.
-        appended_bytes: the bytes that were appended since the fetcher last reset this number.
-        has_stored: likewise, whether records or a higher log start offset have arrived.
+        has_stored: whether records or a higher log start offset have arrived, since the fetcher
+            last reset this flag.
     """
 
     def __init__(
@@ -87,7 +87,6 @@ class RecordCopier:
         step_bytes: int = UNLIMITED,
     ) -> None:
         self.response_bytes = 0
-        self.appended_bytes = 0
         self.has_stored = False
         self._followed = followed
         self._now = clock.monotonic
@@ -100,6 +99,7 @@ class RecordCopier:
         self._on_stored = on_stored
         self._is_synced = is_synced
         self._step_bytes = step_bytes
+        self._turn_bytes = 0  # appended in this turn
         self._has_untold_stores = False
         self._loop = asyncio.get_running_loop()
         self._is_closed = False
@@ -186,6 +186,18 @@ class RecordCopier:
         self._appended.clear()
         return False
 
+    def is_ahead_of_disk(self) -> bool:
+        """Whether appended records are not stored yet, and more than two steps are unwritten.
+
+        Up to that amount, the next step can be appended while the disk writes earlier ones.
+        """
+        most = 2 * self._step_bytes
+        if self.delays_fetch():
+            for following in self._appended.values():
+                if following.replica.log.checkpoints.directory.unwritten_bytes > most:
+                    return True
+        return False
+
     def _can_acknowledge(self) -> bool:
         partitions = self._followed.partitions
         return any(key in partitions and partitions[key].may_fetch for key in self._followed.dirty)
@@ -220,13 +232,13 @@ class RecordCopier:
 
     def copy_some(self) -> bool:
         """Do the work of one turn of the event loop. Return True if some work remains."""
-        remaining, count = self._remaining, 0
+        remaining, count, self._turn_bytes = self._remaining, 0, 0
         seconds = TURN_SECONDS if self._on_caught_up is None else CATCH_UP_TURN_SECONDS
         turn_ends = self._now() + seconds
         while remaining:
             if count and (
                 count >= PARTITIONS_PER_TURN
-                or self.appended_bytes >= self._step_bytes
+                or self._turn_bytes >= self._step_bytes
                 or self._now() > turn_ends
             ):
                 return True
@@ -334,7 +346,7 @@ class RecordCopier:
                 left = 0 < appended.size < len(records)
                 if left:
                     data.records = records[appended.size :]
-                self.appended_bytes += appended.size
+                self._turn_bytes += appended.size
                 self.has_stored = True
                 self._stats.received_bytes += appended.size
                 self._appended[key] = following

@@ -52,7 +52,7 @@ INTERRUPT_DELAY = 0.002
 # throttled fetcher works at a time, so a leader that hangs or has no records would keep the other
 # fetchers waiting.
 THROTTLED_WAIT_MS = 20
-# A throttled fetcher appends about this many bytes of a response, and then waits for their write.
+# A throttled fetcher appends about this many bytes of a response at a time.
 THROTTLED_STEP_BYTES = 512 << 10
 
 
@@ -255,21 +255,18 @@ class ReplicaFetcher:
     async def _copy_in_steps(self, throttle: FetchThrottle, response: FetchResponse) -> None:
         """Append a throttled response, and count the time for that as the move's work.
 
-        Each step is stored before the next begins, so a client's write never queues behind much.
+        The appends stay close to the writes, so a client's write never queues behind much.
         """
         began, copier = self._clock.monotonic(), self._copier
         clients_for = response.throttle_time_ms / 1000
         throttle.on_response(copier.response_bytes, self._leader.arrivals, clients_for)
         throttle.end_turn()
-        has_more = True
-        while has_more:
-            has_more = copier.copy_some()
-            if has_more and copier.appended_bytes < THROTTLED_STEP_BYTES:
-                await asyncio.sleep(0)
-                continue
-            copier.appended_bytes = 0
-            while copier.delays_fetch():
+        while copier.copy_some():
+            await asyncio.sleep(0)
+            while copier.is_ahead_of_disk():
                 await self._wait_for_change()
+        while copier.delays_fetch():
+            await self._wait_for_change()
         throttle.count_work(began)
 
     def _on_late(self) -> None:

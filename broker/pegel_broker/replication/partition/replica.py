@@ -118,8 +118,8 @@ class LocalReplica:
         # This callback runs when the high watermark moves. A coordinator sets it in order to replay
         # committed records.
         self.on_committed: Callable[[], None] | None = None
-        # This callback runs when this replica, as a follower, has written all appended records. The
-        # replica's fetcher sets it.
+        # This callback runs when this replica, as a follower, has written all appended records, or
+        # some of them if it is throttled. The replica's fetcher sets it.
         self.on_copied: Callable[[], None] | None = None
         # This callback gets each transaction marker that this leader appends, and the offset after
         # the marker.
@@ -325,7 +325,7 @@ class LocalReplica:
         if isinstance(self.core.state, Leader):
             _complete(self.acks_leader, log.stored_offset, ErrorCode.NONE, self.purgatory)
             self.advance()
-        elif self.on_copied is not None and log.is_stored:
+        elif self.on_copied is not None and (log.is_stored or self.throttled):
             self.on_copied()
 
     def on_truncated(self, before: int, *, restarted: bool) -> None:
