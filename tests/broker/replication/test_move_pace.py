@@ -10,6 +10,7 @@ from dev.support.broker_session import HandClock
 from pegel_broker.replication.follower.throttled import FetchThrottle, ThrottledFetchers
 from pegel_broker.replication.partition.move_pace import (
     BUSY_ANSWERS,
+    CACHED_FETCH_BYTES,
     FIRST_FETCH_BYTES,
     LEAST_FETCH_BYTES,
     PAUSE_MAX,
@@ -19,6 +20,7 @@ from pegel_broker.replication.partition.move_pace import (
     SHARE_MAX,
     SHARE_MIN,
     TRANSFER_SECONDS,
+    TRANSFER_WAITS,
     ClientActivity,
     FollowerShare,
     MoveWork,
@@ -90,10 +92,10 @@ async def test_without_clients_a_move_neither_pauses_nor_yields_to_a_late_leader
 
 async def test_a_busy_leader_gets_small_fetches_and_long_pauses_until_it_recovers():
     move = Move()
-    assert await move.fetch(5, wait=0.001) == MOST
+    assert await move.fetch(5, wait=0.001) == CACHED_FETCH_BYTES
     assert await move.fetch(3 * BUSY_ANSWERS, wait=0.010, work=0.010) == SMALL_FETCH_BYTES
     assert move.pause == pytest.approx(0.010 / SHARE_MIN - 0.021, abs=1e-3)
-    assert await move.fetch(30, wait=0.001) == MOST
+    assert await move.fetch(30, wait=0.001) == CACHED_FETCH_BYTES
     assert move.share.value == SHARE_MAX
 
 
@@ -101,14 +103,15 @@ async def test_a_busy_leader_gets_small_fetches_and_long_pauses_until_it_recover
 @pytest.mark.parametrize("rate", [1e5, 1.25e6, 1.25e7, 1.25e8, 1e10])
 async def test_a_response_takes_little_longer_than_the_wait_for_it(rate, wait):
     fitting = rate * (TRANSFER_SECONDS + wait)
-    expected = min(max(fitting, LEAST_FETCH_BYTES), MOST)
+    useful = max(rate * TRANSFER_WAITS * wait, CACHED_FETCH_BYTES)
+    expected = min(max(fitting, LEAST_FETCH_BYTES), useful, MOST)
     assert await Move().fetch(6, rate=rate, wait=wait) == pytest.approx(expected, rel=0.01)
 
 
 async def test_fetches_grow_in_steps_and_shrink_at_once():
     move = Move()
-    assert [await move.fetch() // FIRST_FETCH_BYTES for _ in range(3)] == [4, 16, 40]
-    assert await move.fetch(available=100) == MOST, "the leader had no more"
+    assert [await move.fetch(wait=0.02) // FIRST_FETCH_BYTES for _ in range(3)] == [4, 16, 40]
+    assert await move.fetch(wait=0.02, available=100) == MOST, "the leader had no more"
     assert await move.fetch(rate=1e6) == LEAST_FETCH_BYTES
     move.throttle.on_disconnected()
     assert move.throttle.fetch_bytes(MOST) == FIRST_FETCH_BYTES
@@ -117,7 +120,7 @@ async def test_fetches_grow_in_steps_and_shrink_at_once():
 async def test_a_leader_that_pauses_is_taken_neither_for_busy_nor_for_a_slow_link():
     move = Move()
     await move.fetch(2)
-    assert await move.fetch(20, rest=PAUSE_MAX) == MOST
+    assert await move.fetch(20, rest=PAUSE_MAX) == CACHED_FETCH_BYTES
 
 
 async def test_short_responses_do_not_prove_a_quick_link():

@@ -336,6 +336,7 @@ async def test_a_leader_charges_a_whole_batch_to_a_low_quota(responses, is_cache
 @pytest.mark.interpreted
 async def test_a_large_response_is_appended_no_faster_than_it_is_written(responses, monkeypatch):
     monkeypatch.setattr(move_pace, "FIRST_FETCH_BYTES", 10**7)
+    monkeypatch.setattr(fetcher, "THROTTLED_STEP_BYTES", 250_000)
     async with Replicas(2) as replicas:
         await with_history(replicas, 1)
         two = replicas.members[2]
@@ -344,7 +345,9 @@ async def test_a_large_response_is_appended_no_faster_than_it_is_written(respons
         replicas.tell()
         await until(lambda: two.log.log_end_offset > 0)
         await turns()
-        assert two.log.log_end_offset * len(VALUE) <= 3 * fetcher.THROTTLED_STEP_BYTES < responses[0]
+        assert (
+            two.log.log_end_offset * len(VALUE) <= 3 * fetcher.THROTTLED_STEP_BYTES < responses[0]
+        )
         assert not two.manager._fetchers._throttled.turn.locked(), "other leaders are not held up"
         two.queues.named("log-write").release()
         await replicas.until_identical()

@@ -53,7 +53,7 @@ INTERRUPT_DELAY = 0.002
 # fetchers waiting.
 THROTTLED_WAIT_MS = 20
 # A throttled fetcher appends about this many bytes of a response at a time.
-THROTTLED_STEP_BYTES = 512 << 10
+THROTTLED_STEP_BYTES = 1 << 20
 
 
 class ReplicaFetcher:

@@ -39,6 +39,10 @@ FETCH_GROWTH = 4
 # A response should arrive within this many seconds of its first byte, plus the wait for that byte.
 TRANSFER_SECONDS = 0.025
 COUNTED_WAIT_MAX = 1.0
+# Larger responses are slower to copy, because they leave the processor's caches. So a fetch grows
+# beyond this size only until its transfer takes ``TRANSFER_WAITS`` times as long as the wait.
+CACHED_FETCH_BYTES = 4 << 20
+TRANSFER_WAITS = 2
 
 
 class ClientActivity:
@@ -190,8 +194,11 @@ class FetchSize:
     def on_response(self, size: int, waited: float, transfer: float) -> None:
         """Note that ``size`` bytes began to arrive after ``waited`` seconds, and took ``transfer``.
 
-        A quick response never makes fetches smaller: the leader may have had little to send.
+        A short response does not show a slow link: the leader may have had little to send.
         """
         allowed = TRANSFER_SECONDS + min(waited, COUNTED_WAIT_MAX)
         fitting = int(size * allowed / max(transfer, allowed / FETCH_GROWTH))
         self.bytes = max(fitting, LEAST_FETCH_BYTES if transfer > allowed else self.bytes)
+        if transfer > 0:
+            useful = int(size * TRANSFER_WAITS * waited / transfer)
+            self.bytes = min(self.bytes, max(useful, CACHED_FETCH_BYTES))
