@@ -292,8 +292,8 @@ TABLES: dict[str, tuple[Figure, ...]] = {
     ),
     "deployments": (_deployment("distant", DISTANT), _deployment("synced", SYNCED)),
     "history": (
-        _replay("replay", "single records"),
-        replace(_replay("idempotent-replay", _IDEMPOTENT), is_headline=True),
+        replace(_replay("replay", "single records"), is_headline=True),
+        _replay("idempotent-replay", _IDEMPOTENT),
         _live_write("live-replay", "a replay"),
         SINGLE_MOVE,
         _live_write("move", "a move"),
