@@ -163,7 +163,7 @@ def _lacking_services(wheel: bytes) -> set[str]:
 
 
 def _earlier_options(output: Path) -> tuple[Options, list[str]]:
-    """The options of the last run, and a sentence for each host whose folder has been renamed.
+    """Return the previous plan's options, and a notice to print for each renamed host folder.
 
     The hosts' files count too: earlier releases keep the options nowhere else.
 

@@ -183,7 +183,7 @@ def _replace(target: Path, source: Path) -> None:
 
 
 def table(results: Sequence[Result]) -> str:
-    """Return the tests that were skipped, a row for each part, and the totals."""
+    """Return the closing report as text: skipped tests, each part's result, and the totals."""
     lines = [f"{one.name}: {line}" for one in results for line in one.skipped_tests]
     width = max(len("part"), *(len(one.name) for one in results))
     lines += ["", f"{'part':{width}}  {'time':>8}  result"]

@@ -163,7 +163,7 @@ class _UnchangedDisk(RealDisk):
 
 
 class _DiscardingFile(RealFile):
-    """The null device, which cannot be truncated or synced."""
+    """Writes to the null device, and skips truncations and syncs, which that device refuses."""
 
     def truncate(self, size: int) -> None:
         pass

@@ -102,7 +102,7 @@ async def prepare_users(config: NodeConfig, world: World, broker: Broker) -> Non
 
 
 def resets_users(config: NodeConfig) -> bool:
-    """Whether this node reads ``RESET_FILE``."""
+    """Whether this node sets passwords from the file ``reset-users`` when it starts."""
     return ROLE_BROKER in config.roles and config.tells_users_apart
 
 

@@ -218,7 +218,10 @@ PARTS = {
 
 
 class SteadyBench(Bench):
-    """Adds rounds to a case that still gets faster, up to ``ROUNDS`` more; the last ones count."""
+    """Repeats a case that is still getting faster, for up to ``ROUNDS`` extra rounds.
+
+    Each extra round replaces the earliest one in the result.
+    """
 
     def turns(self, cases: Sequence[C], *, warm_up: bool = True) -> Iterator[tuple[int, Target, C]]:
         """Raises PegelError: Kafka does not get warm, or a load has failed."""

@@ -191,7 +191,7 @@ def _verdict(figure: Figure, result: Result) -> str:
 
 
 def _ratio(figure: Figure, result: Result) -> str:
-    """The larger median by the smaller one, with as many digits as the rounds support.
+    """Divide the larger median by the smaller one, and round off the digits that are only noise.
 
     That is one digit if two standard errors reach half a unit of that digit, and else two. A ratio
     below 2 keeps its second digit, without which it would say nothing.

@@ -33,7 +33,7 @@ _HUGE_PAGES: Final[int] = getattr(mmap, "MADV_HUGEPAGE", 0)
 
 
 class KeyTable:
-    """A hash table with open addressing, for offsets from ``base_offset`` on.
+    """Maps each key to its latest offset, which is at least ``base_offset``.
 
     The table's memory comes from ``mmap``, so only the pages in use take up RAM. Those pages are
     returned to the system when the table is freed.

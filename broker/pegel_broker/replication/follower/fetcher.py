@@ -255,7 +255,8 @@ class ReplicaFetcher:
     async def _copy_in_steps(self, throttle: FetchThrottle, response: FetchResponse) -> None:
         """Append a throttled response, and count the time for that as the move's work.
 
-        The appends stay close to the writes, so a client's write never queues behind much.
+        Appending waits for the disk after a few steps. Otherwise a client's write could queue
+        behind the whole response.
         """
         began, copier = self._clock.monotonic(), self._copier
         clients_for = response.throttle_time_ms / 1000

@@ -36,7 +36,8 @@ REVIEW_SECONDS = 2.0
 FIRST_FETCH_BYTES = 256 << 10
 LEAST_FETCH_BYTES = 32 << 10
 FETCH_GROWTH = 4
-# A response should arrive within this many seconds of its first byte, plus the wait for that byte.
+# A fetch is sized so that receiving the response takes at most this many seconds longer than
+# waiting for its first byte did. Of that wait, at most ``COUNTED_WAIT_MAX`` seconds count.
 TRANSFER_SECONDS = 0.025
 COUNTED_WAIT_MAX = 1.0
 # Larger responses are slower to copy, because they leave the processor's caches. So a fetch grows
@@ -59,14 +60,14 @@ class ClientActivity:
         self._present_until = self._clock.monotonic() + PRESENCE_SECONDS
 
     def on_leader_has_clients(self, seconds: float) -> None:
-        """Treat the leader's clients like this broker's own for a period of ``seconds``."""
+        """Make moves yield for the next ``seconds``, because the leader reports clients."""
         if seconds > 0:
             self._present_until = max(
                 self._present_until, self._clock.monotonic() + min(seconds, PRESENCE_SECONDS)
             )
 
     def present_for(self) -> float:
-        """Seconds for which clients still count as present; 0 if there are none."""
+        """Return the seconds until clients count as gone, or 0 if they already do."""
         return max(0.0, self._present_until - self._clock.monotonic())
 
 

@@ -212,7 +212,8 @@ def index_batches(
     starts, next_offsets, newest_so_far = details_of(details)
     offsets, times, number = bytearray(), bytearray(), -1
     while number < len(starts) - 1:
-        # The last round may stop at the last batch only for the timestamps before it.
+        # Go to the next batch that needs an entry. If there is none, go to the last batch, so that
+        # the run's largest timestamp is still noted.
         number = bisect_right(starts, indexed + interval, number + 1, len(starts) - 1)
         if newest_so_far[number] > newest_ms:
             newest_ms = newest_so_far[number]
