@@ -11,6 +11,7 @@ from pegel_broker.replication.follower.throttled import FetchThrottle, Throttled
 from pegel_broker.replication.partition.move_pace import (
     BUSY_ANSWERS,
     CACHED_FETCH_BYTES,
+    FETCH_GROWTH,
     FIRST_FETCH_BYTES,
     LEAST_FETCH_BYTES,
     PAUSE_MAX,
@@ -115,6 +116,13 @@ async def test_fetches_grow_in_steps_and_shrink_at_once():
     assert await move.fetch(rate=1e6) == LEAST_FETCH_BYTES
     move.throttle.on_disconnected()
     assert move.throttle.fetch_bytes(MOST) == FIRST_FETCH_BYTES
+
+
+async def test_growth_loses_no_byte_to_rounding():
+    """A fetch that is one byte short of its last batch comes without that batch."""
+    for tenths_of_ms in range(1, 200):
+        size = await Move().fetch(wait=tenths_of_ms / 10_000, available=200_202)
+        assert size == 200_202 * FETCH_GROWTH
 
 
 async def test_a_leader_that_pauses_is_taken_neither_for_busy_nor_for_a_slow_link():

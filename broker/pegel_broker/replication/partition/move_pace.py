@@ -198,7 +198,8 @@ class FetchSize:
         A short response does not show a slow link: the leader may have had little to send.
         """
         allowed = TRANSFER_SECONDS + min(waited, COUNTED_WAIT_MAX)
-        fitting = int(size * allowed / max(transfer, allowed / FETCH_GROWTH))
+        is_quick = transfer * FETCH_GROWTH <= allowed
+        fitting = size * FETCH_GROWTH if is_quick else int(size * allowed / transfer)
         self.bytes = max(fitting, LEAST_FETCH_BYTES if transfer > allowed else self.bytes)
         if transfer > 0:
             useful = int(size * TRANSFER_WAITS * waited / transfer)
