@@ -62,6 +62,9 @@ from pegel_controller.metadata.image import INTERNAL_TOPICS
 # A batch is a view of the buffer in which it was received, so it keeps that whole buffer in memory.
 # The batch is therefore copied if the buffer is this many times larger than the batch.
 _PINNED_FACTOR: Final = 4
+# A follower copies no part of a response that has this many bytes. The response's other parts go
+# into the same cache, so the buffer wastes no memory.
+_LARGE_PART_BYTES: Final = 256 << 10
 # Large responses are normally sent from their files. Once ``MAX_SENDING_FILES`` files are open for
 # that purpose, further reads go into memory instead. Such reads are limited to this many bytes per
 # partition.
@@ -464,7 +467,9 @@ class PartitionLog:
         if first_offset < state.log_end_offset:
             begin_at(state, self._writer, self.checkpoints, first_offset)
         size, count = runs[-1].end if runs else 0, 0
-        view, now_ms = _view_to_keep(memoryview(records)[:size]), self._directory.clock.wall_ms()
+        view, now_ms = memoryview(records)[:size], self._directory.clock.wall_ms()
+        if size < _LARGE_PART_BYTES:
+            view = _view_to_keep(view)
         for run in runs:
             self._append(run, view, now_ms)
             count += run.records

@@ -72,3 +72,15 @@ async def test_a_follower_keeps_a_single_copy_of_a_response_appended_in_parts() 
     kept = {id(piece.obj): len(piece.obj) for piece in map(memoryview, log._tail.batches_from(0))}
     assert sum(kept.values()) == len(batches)
     await manager.close()
+
+
+async def test_a_follower_does_not_copy_the_large_parts_of_a_response() -> None:
+    manager = await Harness().manager()
+    log = manager.create("t", 0, TOPIC_ID)
+    batches = [batch(base_offset=offset) for offset in range(5000)]
+    size = sum(map(len, batches))
+    response = b"".join(batches) + bytes(9 * size)  # with those of other partitions
+    log.append_as_follower(memoryview(response)[:size])
+    assert await read_all(log) == response[:size]
+    assert all(memoryview(piece).obj is response for piece in log._tail.batches_from(0))
+    await manager.close()
