@@ -17,6 +17,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.mutants.changes import changed_lines
 from dev.mutants.judge import Judge, Verdict
 from dev.mutants.mutant import Mutant, mutants_of
 from dev.mutants.reach import FIRST_TIER
@@ -40,7 +41,7 @@ class Search:
     def pytest_runtestloop(self, session: pytest.Session) -> bool:
         if session.testsfailed:
             raise session.Interrupted("some tests cannot be collected")
-        for path in MODULES:
+        for path in sorted({mutant.path for mutant in self._mutants}):
             imported(path)
         judge = Judge(session.items, self._budget)
         outcomes: Counter[str] = Counter()
@@ -60,23 +61,41 @@ class Search:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="make tool NAME=mutants", description=__doc__)
     parser.add_argument("--only", default="", help="a part of the paths of the modules")
+    parser.add_argument(
+        "--since",
+        metavar="COMMIT",
+        help="instead of dev/mutants/modules.txt, take the lines that have changed since then in "
+        "the log, replication, Raft, the producer and security",
+    )
     parser.add_argument("--draw", type=int, default=200, help="how many mutants (default: 200)")
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--budget", type=float, help="seconds of tests for each (default: all)")
     parser.add_argument("--again", action="store_true", help="try the survivors again")
     parser.add_argument("--results", default=".mutants", help="a folder (default: .mutants)")
     options = parser.parse_args()
-    paths = [path for path in MODULES if options.only in path]
+    try:
+        lines = changed_lines(options.since) if options.since else None
+    except subprocess.CalledProcessError:
+        parser.error(f"--since needs a commit of this repository, not {options.since!r}")
+    modules = MODULES if lines is None else list(lines)
+    paths = [path for path in modules if options.only in path]
     if not paths:
-        parser.error(f"no path in dev/mutants/modules.txt contains {options.only!r}")
+        parser.error(f"none of the {len(modules)} modules has {options.only!r} in its path")
     if not RESULTS.is_mount():
         if sys.platform != "linux" or os.getuid() != 0:
             parser.error("the sandbox needs root on Linux")
         sandbox = str(Path(__file__).with_name("sandbox.sh"))
-        os.execvp("sh", ["sh", sandbox, options.results, sys.executable, *sys.orig_argv[1:]])
+        # The record of what each test reaches holds for one set of modules.
+        results = Path(options.results, f"since-{options.since}" if options.since else "")
+        os.execvp("sh", ["sh", sandbox, results, sys.executable, *sys.orig_argv[1:]])
 
-    subprocess.run([sys.executable, "-m", "dev.mutants.reach"], check=True)
-    mutants = [mutant for path in paths for mutant in mutants_of(path)]
+    subprocess.run([sys.executable, "-m", "dev.mutants.reach", *modules], check=True)
+    mutants = [
+        mutant
+        for path in paths
+        for mutant in mutants_of(path)
+        if lines is None or mutant.line in lines[path]
+    ]
     drawn = random.Random(options.seed).sample(mutants, min(options.draw, len(mutants)))
     print(f"{len(drawn)} of {len(mutants)} mutants")
     return pytest.main(FIRST_TIER, plugins=[Search(sorted(drawn), options.budget, options.again)])

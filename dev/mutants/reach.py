@@ -10,14 +10,14 @@ import ast
 import json
 import sys
 import time
-from collections.abc import Generator
+from collections.abc import Generator, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
-from dev.mutants.sources import MODULES, RESULTS, functions, imported, rewritten, statements
+from dev.mutants.sources import RESULTS, functions, imported, rewritten, statements
 from dev.tools import FIRST_TIER_MARKERS
 
 FIRST_TIER = ["-q", "-m", FIRST_TIER_MARKERS, "--tb=native", "-p", "no:cacheprovider"]
@@ -69,13 +69,14 @@ class _Probes(ast.NodeTransformer):
 
 
 class _Recorder:
-    def __init__(self, names: list[str]) -> None:
+    def __init__(self, modules: Sequence[str], names: list[str]) -> None:
+        self._modules = modules
         self._names = names
 
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         known = recorded()
         items[:] = [item for item in items if item.nodeid not in known]
-        for path in MODULES:
+        for path in self._modules:
             imported(path)
         self._record(IMPORTS, 0)
 
@@ -95,14 +96,14 @@ class _Recorder:
             record.write(json.dumps(Reach(test, seconds, reached)) + "\n")
 
 
-def main(*arguments: str) -> None:
+def main(modules: Sequence[str]) -> None:
     probes = _Probes()
     with ExitStack() as stack:
-        for path in MODULES:
+        for path in modules:
             stack.enter_context(rewritten(path, probes.added_to(path)))
         _HITS.write_bytes(bytes(len(probes.names)))
-        pytest.main([*FIRST_TIER, *arguments], plugins=[_Recorder(probes.names)])
+        pytest.main(FIRST_TIER, plugins=[_Recorder(modules, probes.names)])
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main(sys.argv[1:])
