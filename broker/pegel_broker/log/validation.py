@@ -12,8 +12,11 @@ from typing import Any, Final
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import (
+    CODEC_MASK,
     HEADER_SIZE,
     LENGTH_OVERHEAD,
+    LOG_APPEND_TIME,
+    TRANSACTIONAL,
     BatchHeader,
     check_batch,
     iter_batches,
@@ -47,7 +50,7 @@ _QUICK_COMPRESSED_BYTES, _QUICK_DECOMPRESSED_BYTES = 32 << 10, 256 << 10
 _QUICK_RECORDS = 32_768 if HAS_KERNEL else 2_048
 # A producer sets two attributes: the codec, and whether the batch is transactional. The broker sets
 # all other attributes.
-CODEC_MASK, _CLIENT_ATTRIBUTES, _LOG_APPEND_TIME = 0x07, 0x17, 0x08
+_CLIENT_ATTRIBUTES = CODEC_MASK | TRANSACTIONAL
 ATTRIBUTES_AT: Final = 22  # The position of the lower byte of a batch's attributes.
 # With this value of compression.type, the producer's codec is kept. Every other value names a
 # codec.
@@ -253,7 +256,7 @@ def _check_records(
     codec = attributes & CODEC_MASK
     if codec and len(section) > config.max_decompressed_message_bytes:
         check_record_sizes(section, config.max_decompressed_message_bytes)
-    if attributes & _LOG_APPEND_TIME and config.log_append_time:
+    if attributes & LOG_APPEND_TIME and config.log_append_time:
         why = "Send batches with CreateTime: only brokers stamp them with LogAppendTime."
         count = min(header.record_count, REJECTED_RECORDS_MAX)
         raise RejectedRecordsError([(n, why) for n in range(count)], ErrorCode.INVALID_TIMESTAMP)

@@ -25,6 +25,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from pegel.protocol.record_batch.batch import (
+    CODEC_MASK,
     CONTROL,
     HAS_DELETE_HORIZON,
     TRANSACTIONAL,
@@ -46,9 +47,8 @@ MERGED_MAX = 100
 # The kernel lists the keys of at most this many records at a time. A batch with more is decoded by
 # itself, like any batch that is not plain (see ``list_keys``).
 _LISTED_MAX = 1024
-_CODEC_MASK = 0x07
 # A batch with one of these attributes is not plain, so it is not worth a call of the kernel.
-_NOT_PLAIN = _CODEC_MASK | TRANSACTIONAL | CONTROL | HAS_DELETE_HORIZON
+_NOT_PLAIN = CODEC_MASK | TRANSACTIONAL | CONTROL | HAS_DELETE_HORIZON
 _LATEST_MS = 2**63 - 1
 
 

@@ -6,17 +6,13 @@ from typing import Final
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.mypyc_support import Forwarded
+from pegel.protocol.record_batch.batch import CODEC_MASK
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime import Clock
 from pegel.runtime.turn_budget import TurnBudget
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import AppendResult
-from pegel_broker.log.validation import (
-    ATTRIBUTES_AT,
-    CODEC_MASK,
-    CheckedBatch,
-    check_if_quick,
-)
+from pegel_broker.log.validation import ATTRIBUTES_AT, CheckedBatch, check_if_quick
 from pegel_broker.replication.leader.appending import Appender
 from pegel_broker.replication.leader.retried_batches import RetriedBatches
 from pegel_broker.replication.leader.validation_queue import ValidationQueue

@@ -38,8 +38,8 @@ _CRC: Final = struct.Struct(">I")
 _LENGTH_AT, _EPOCH_AT, _CRC_AT, _ATTRIBUTES_AT = 8, 12, 17, 21
 _MAX_TIMESTAMP_AT: Final = 35
 # The bits of the attributes. Compiled code tests a bit much faster than it calls a property.
-_CODEC_MASK: Final = 0x07
-_LOG_APPEND_TIME: Final = 0x08
+CODEC_MASK: Final = 0x07
+LOG_APPEND_TIME: Final = 0x08
 TRANSACTIONAL: Final = 0x10
 CONTROL: Final = 0x20
 HAS_DELETE_HORIZON: Final = 0x40
@@ -78,7 +78,7 @@ class BatchHeader(NamedTuple):
     @property
     def codec(self) -> Codec:
         """Raises ValueError for an unknown codec (``check_batch`` rejects those)."""
-        return Codec(self.attributes & _CODEC_MASK)
+        return Codec(self.attributes & CODEC_MASK)
 
     @property
     def is_transactional(self) -> bool:
@@ -95,7 +95,7 @@ class BatchHeader(NamedTuple):
 
     @property
     def uses_log_append_time(self) -> bool:
-        return bool(self.attributes & _LOG_APPEND_TIME)
+        return bool(self.attributes & LOG_APPEND_TIME)
 
     @property
     def newest_ms(self) -> int:
@@ -119,7 +119,7 @@ class BatchHeader(NamedTuple):
 
 def newest_timestamp(attributes: int, base_timestamp: int, max_timestamp: int) -> int:
     """Return ``BatchHeader.newest_ms`` for a header with these fields."""
-    if attributes & (_LOG_APPEND_TIME | HAS_DELETE_HORIZON):
+    if attributes & (LOG_APPEND_TIME | HAS_DELETE_HORIZON):
         return max_timestamp  # the base timestamp is not that of a record
     return max(base_timestamp, max_timestamp)
 
@@ -224,7 +224,7 @@ def check_batch(
 
 def check_counts(attributes: int, record_count: int, last_offset_delta: int, size: int) -> None:
     """Reject a batch whose number of records does not fit its codec, its offsets or its size."""
-    codec = attributes & _CODEC_MASK
+    codec = attributes & CODEC_MASK
     if codec and codec > Codec.ZSTD:
         raise invalid(f"there is no compression codec {codec}")
     if record_count < 0 or last_offset_delta < 0:
@@ -240,7 +240,7 @@ def _check_client_batch(header: BatchHeader) -> None:
     attributes = header.attributes
     # The leader overwrites it. Kafka checks it only if it decodes the records, and some clients
     # forward batches as they read them.
-    if header.base_offset != 0 and attributes & _CODEC_MASK:
+    if header.base_offset != 0 and attributes & CODEC_MASK:
         raise invalid(f"a producer's batch must start at offset 0, not at {header.base_offset}")
     if header.record_count == 0:
         raise invalid("a producer's batch must have at least one record")
@@ -276,6 +276,6 @@ def set_log_append_time(buffer: bytearray | memoryview, position: int, time_ms: 
     """Set the timestamp of all records to ``time_ms`` (LogAppendTime), and recompute the CRC."""
     size = _LENGTH.unpack_from(buffer, position + _LENGTH_AT)[0] + LENGTH_OVERHEAD
     view = memoryview(buffer)
-    view[position + _ATTRIBUTES_AT + 1] |= _LOG_APPEND_TIME
+    view[position + _ATTRIBUTES_AT + 1] |= LOG_APPEND_TIME
     _OFFSET.pack_into(view, position + _MAX_TIMESTAMP_AT, time_ms)
     _CRC.pack_into(view, position + _CRC_AT, compute_crc(view, position, size))

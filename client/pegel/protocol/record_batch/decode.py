@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pegel.protocol.record_batch.batch import (
+    CODEC_MASK,
     HEADER_SIZE,
     LENGTH_OVERHEAD,
     BatchHeader,
@@ -21,7 +22,6 @@ from pegel.protocol.record_batch.records import read_records
 
 # The largest request of a producer; batches that decompress to more are rejected.
 DEFAULT_MAX_BYTES = 100 * 1024 * 1024
-_CODEC_MASK = 0x07
 
 
 def decode_batch(
@@ -109,7 +109,7 @@ def records_section(
     """
     end = position + header.batch_length + LENGTH_OVERHEAD
     view = memoryview(buffer)[position + HEADER_SIZE : end]
-    if not header.attributes & _CODEC_MASK:
+    if not header.attributes & CODEC_MASK:
         return bytes(view)
     try:
         codec = header.codec

@@ -6,13 +6,16 @@ leader epoch of a batch never change, so offsets, sequence numbers and epochs st
 
 from __future__ import annotations
 
-import struct
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable
 
 from pegel.protocol.record_batch.batch import (
+    CODEC_MASK,
+    HAS_DELETE_HORIZON,
+    HEADER,
     HEADER_SIZE,
     LENGTH_OVERHEAD,
+    LOG_APPEND_TIME,
     NO_TIMESTAMP,
     BatchHeader,
 )
@@ -27,8 +30,6 @@ from pegel.protocol.record_batch.varint import decode as read_varint
 from pegel.protocol.record_batch.varint import encode as varint
 from pegel.runtime.checksum import crc32c
 
-_HEADER = struct.Struct(">qiibIhiqqqhii")
-_CODEC_MASK, _LOG_APPEND_TIME, _DELETE_HORIZON = 0x07, 0x08, 0x40
 _EARLIEST = -(2**63)
 # The smallest timestamp delta that ``walk`` accepts. A delete horizon can be further than that from
 # a nonsensical timestamp, which is then moved, so that the batch stays readable.
@@ -112,12 +113,12 @@ def retain_records(
         return empty_batch(header) if keep_empty else None
     payload: Buffer = b"".join([section[starts[i] : ends[i]] for i in range(len(starts))])
     max_timestamp = header.max_timestamp
-    if not header.attributes & _LOG_APPEND_TIME:
+    if not header.attributes & LOG_APPEND_TIME:
         max_timestamp = header.base_timestamp + latest
     attributes, base_timestamp = header.attributes, header.base_timestamp
     if sets_horizon:
         assert delete_horizon_ms is not None
-        attributes |= _DELETE_HORIZON
+        attributes |= HAS_DELETE_HORIZON
         shift = base_timestamp - delete_horizon_ms
         base_timestamp = delete_horizon_ms
         payload = rewrite_deltas(bytes(payload), header._replace(record_count=count), shift)
@@ -176,7 +177,7 @@ class BatchSlicer:
     @property
     def size(self) -> int:
         """About how many bytes this takes in memory, beside the batch itself."""
-        is_copy = self._header.attributes & _CODEC_MASK
+        is_copy = self._header.attributes & CODEC_MASK
         return (len(self._section) if is_copy else 0) + 80 * len(self._offsets)
 
     def part(self, first: int, last: int) -> bytearray:
@@ -194,7 +195,7 @@ class BatchSlicer:
         payload = self._section[start : ends[end - 1]] if end > begin else b""
         return _batch(
             header,
-            header.attributes & ~_CODEC_MASK,
+            header.attributes & ~CODEC_MASK,
             header.base_timestamp,
             header.max_timestamp,
             end - begin,
@@ -206,7 +207,7 @@ def empty_batch(header: BatchHeader) -> bytearray:
     """A batch without records, for the same offsets and the same producer."""
     return _batch(
         header,
-        header.attributes & ~(_CODEC_MASK | _DELETE_HORIZON),
+        header.attributes & ~(CODEC_MASK | HAS_DELETE_HORIZON),
         NO_TIMESTAMP if header.has_delete_horizon else header.base_timestamp,
         header.max_timestamp,
         0,
@@ -224,7 +225,7 @@ def _batch(
 ) -> bytearray:
     batch = bytearray(HEADER_SIZE)
     batch += payload
-    _HEADER.pack_into(
+    HEADER.pack_into(
         batch,
         0,
         header.base_offset,

@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from pegel.protocol.record_batch.batch import (
     CHECKSUM_FROM,
+    CODEC_MASK,
     CONTROL,
     HAS_DELETE_HORIZON,
     HEADER,
@@ -43,7 +44,6 @@ OFFSET_ENTRY: Final = struct.Struct(">ii")
 TIME_ENTRY: Final = struct.Struct(">qi")
 
 _INT64_MIN: Final = -(2**63)
-_CODEC_MASK: Final = 0x07
 _NULL: Final = 1  # a length of -1, in zigzag encoding
 
 # Offset delta, timestamp delta, key, whether the value is null, and where the record starts and
@@ -249,7 +249,7 @@ def list_keys(data: Buffer, start: int, stop: int, end_offset: int, most: int, /
             not start + HEADER_SIZE <= end <= stop
             or not 0 <= header.base_offset <= header.last_offset < end_offset
             or not 0 < header.record_count <= most - len(found.keys)
-            or header.attributes & (_CODEC_MASK | TRANSACTIONAL | CONTROL | HAS_DELETE_HORIZON)
+            or header.attributes & (CODEC_MASK | TRANSACTIONAL | CONTROL | HAS_DELETE_HORIZON)
         ):
             break
         records = _plain_records(bytes(data[start + HEADER_SIZE : end]), header)
