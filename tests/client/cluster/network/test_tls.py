@@ -124,6 +124,7 @@ async def test_certificates_are_described_whatever_their_issuer_and_expiry() -> 
     async with FakeCluster() as cluster:
         code, out, _ = await command(cluster, "certificates")
         assert (code, "closed the connection" in out) == (1, True)
+        assert "these brokers answer without TLS" in out
 
 
 def test_unusable_files_are_reported_when_the_client_is_created(tmp_path: Path) -> None:

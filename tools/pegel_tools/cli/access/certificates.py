@@ -105,6 +105,11 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
             echo(f"the date is that of the CA {name!r}, which expires first")
         if unchecked:
             echo(unchecked)
+        if chosen_tls() is None and all(isinstance(one, str) for one in shown):
+            echo(
+                "these brokers answer without TLS; if they also have a TLS listener, "
+                "name it in --bootstrap, and add --tls"
+            )
     if is_incomplete or any(isinstance(c, str) or c.expiring.valid_until < now for c in shown):
         sys.exit(1)
 

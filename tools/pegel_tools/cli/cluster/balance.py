@@ -378,13 +378,16 @@ async def _show_moves(
     if left:
         await asyncio.sleep(_RATE_SECONDS)
         later = await replica_sizes(client.admin, timeout)
-        grown = sum(
-            max(0, later.get((*m.partition, b), 0) - sizes.get((*m.partition, b), 0))
-            for m, _, _ in rows
-            for b in m.adding
-        )
-        rate = grown / _RATE_SECONDS
+        copies = {(*move.partition, broker) for move in found for broker in move.adding}
+        # A broker that has just returned has copied its bytes earlier.
+        measured = copies & sizes.keys() & later.keys()
+        rate = sum(max(0, later[copy] - sizes[copy]) for copy in measured) / _RATE_SECONDS
         echo(f"{size_text(left)} left to copy; {pace_text(rate, left / rate if rate else None)}")
+        for broker in sorted({broker for _, _, broker in copies - sizes.keys() - later.keys()}):
+            echo(
+                f"broker {broker} does not report its copies, so they count as empty; "
+                "`pegel cluster health` shows whether it is down"
+            )
     from pegel.errors import PegelError
 
     with suppress(PegelError):  # other Kafka implementations have no such limit
