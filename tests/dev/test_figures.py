@@ -80,6 +80,12 @@ def test_the_result_file_has_five_rounds_of_each_figure_from_a_quiet_machine():
         assert not OtherLoad(run.other_programs, run.stolen, run.other_programs_peak).objection()
 
 
+def test_each_row_of_the_readme_has_fifteen_rounds():
+    figures = Result.read().figures
+    headlines = [key for key, figure in BY_KEY.items() if figure.is_headline]
+    assert min(len(values) for key in headlines for values in figures[key].values()) >= 15
+
+
 def test_no_published_system_was_still_getting_faster():
     figures = Result.read().figures
     rising = [
