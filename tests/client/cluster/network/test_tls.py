@@ -121,6 +121,7 @@ async def test_certificates_are_described_whatever_their_issuer_and_expiry() -> 
         code, out, _ = await command(cluster, "certificates", "--tls", "--json")
         (shown,) = json.loads(out)["certificates"]
         assert (code, shown["subject"], shown["days_left"] < 0) == (1, "expired", True)
+        assert "without TLS" not in (await command(cluster, "certificates"))[1]
     async with FakeCluster() as cluster:
         code, out, _ = await command(cluster, "certificates")
         assert (code, "closed the connection" in out) == (1, True)

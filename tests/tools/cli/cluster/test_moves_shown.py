@@ -1,4 +1,4 @@
-"""``pegel cluster moves`` reports a rate only for copies that it has seen twice."""
+"""``pegel cluster moves`` says when a broker that is down makes its figures wrong."""
 
 from unittest.mock import AsyncMock
 
@@ -11,28 +11,30 @@ from pegel_tools.cli.cluster import balance
 from tests.tools.cli.mocked import MockedCommand
 
 
-@pytest.mark.parametrize(
-    ("first", "second", "has_rate", "is_silent"),
-    [
-        (1_000_000, 2_000_000, True, False),
-        (None, 2_000_000, False, False),
-        (1_000_000, None, False, False),
-        (None, None, False, True),
-    ],
-    ids=["copying", "just returned", "just stopped", "down"],
-)
-def test_a_receiver_that_is_down_or_returns(monkeypatch, first, second, has_rate, is_silent):
-    def sizes(copied):
-        return {("orders", 0, 1): 9_000_000} | ({("orders", 0, 2): copied} if copied else {})
-
+def shown(monkeypatch, *looks: dict[int, int]) -> str:
+    """Each look has the megabytes of the brokers that answer. Broker 2 copies from broker 1."""
+    sizes = [{("orders", 0, b): mb * 10**6 for b, mb in look.items()} for look in looks]
     monkeypatch.setattr(balance, "_RATE_SECONDS", 0.001)
     monkeypatch.setattr(limit, "read_limit", AsyncMock(return_value=None))
-    monkeypatch.setattr(
-        execution, "replica_sizes", AsyncMock(side_effect=[sizes(first), sizes(second)])
-    )
+    monkeypatch.setattr(execution, "replica_sizes", AsyncMock(side_effect=sizes))
     command = MockedCommand(balance, balance.moves)
     move = Reassignment(TopicPartition("orders", 0), (1, 2), (2,), ())
     command.admin.list_reassignments.return_value = [move]
-    shown = command.run().stdout
-    assert ("GB/s" in shown) == has_rate
-    assert ("broker 2 does not report its copies" in shown) == is_silent
+    return command.run().stdout
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "has_rate", "silent"),
+    [
+        pytest.param({1: 9, 2: 1}, {1: 9, 2: 2}, True, [], id="copying"),
+        pytest.param({1: 9}, {1: 9, 2: 2}, False, [], id="the receiver returns"),
+        pytest.param({1: 9, 2: 1}, {1: 9}, False, [], id="the receiver stops"),
+        pytest.param({1: 9}, {1: 9}, False, [2], id="the receiver is down"),
+        pytest.param({2: 1}, {2: 1}, False, [1], id="the source is down"),
+        pytest.param({}, {}, False, [1, 2], id="both are down"),
+    ],
+)
+def test_a_broker_that_is_down_or_returns(monkeypatch, first, second, has_rate, silent):
+    text = shown(monkeypatch, first, second)
+    assert ("GB/s" in text) == has_rate
+    assert [broker for broker in (1, 2) if f"broker {broker} does not report" in text] == silent

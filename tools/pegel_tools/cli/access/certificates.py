@@ -52,7 +52,7 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
     addresses: list[tuple[int | None, str, int]]
     addresses = [(None, *address) for address in parse_bootstrap(bootstrap)]
     controllers: list[tuple[int | None, str, int]] = []
-    unchecked, is_incomplete = "", False
+    unchecked, is_incomplete, is_plaintext = "", False, False
     async with connect(bootstrap, timeout) as client:
         try:
             found = await client.admin.describe_cluster(timeout=timeout)
@@ -61,7 +61,7 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
             unchecked = "only the brokers in --bootstrap are shown: the cluster cannot be asked"
         else:
             controllers, unchecked = await _controllers(client, {a[0] for a in addresses}, timeout)
-            is_incomplete = bool(unchecked)
+            is_incomplete, is_plaintext = bool(unchecked), chosen_tls() is None
     brokers = {node for node, _, _ in addresses}
     addresses += controllers
     trusted = client_contexts(as_tls(chosen_tls()) or Tls())().get_ca_certs(binary_form=True)
@@ -105,7 +105,7 @@ async def certificates(bootstrap: str, timeout: float, as_json: bool) -> None:
             echo(f"the date is that of the CA {name!r}, which expires first")
         if unchecked:
             echo(unchecked)
-        if chosen_tls() is None and all(isinstance(one, str) for one in shown):
+        if is_plaintext:
             echo(
                 "these brokers answer without TLS; if they also have a TLS listener, "
                 "name it in --bootstrap, and add --tls"

@@ -375,6 +375,7 @@ async def _show_moves(
         right=(4, 5),
     )
     left = sum(max(0, total - copied) for _, copied, total in rows)
+    later = sizes
     if left:
         await asyncio.sleep(_RATE_SECONDS)
         later = await replica_sizes(client.admin, timeout)
@@ -383,11 +384,12 @@ async def _show_moves(
         measured = copies & sizes.keys() & later.keys()
         rate = sum(max(0, later[copy] - sizes[copy]) for copy in measured) / _RATE_SECONDS
         echo(f"{size_text(left)} left to copy; {pace_text(rate, left / rate if rate else None)}")
-        for broker in sorted({broker for _, _, broker in copies - sizes.keys() - later.keys()}):
-            echo(
-                f"broker {broker} does not report its copies, so they count as empty; "
-                "`pegel cluster health` shows whether it is down"
-            )
+    replicas = {(*move.partition, broker) for move in found for broker in move.replicas}
+    for broker in sorted({broker for _, _, broker in replicas - sizes.keys() - later.keys()}):
+        echo(
+            f"broker {broker} does not report its replicas, so these sizes may be too low; "
+            "`pegel cluster health` shows whether it is down"
+        )
     from pegel.errors import PegelError
 
     with suppress(PegelError):  # other Kafka implementations have no such limit
