@@ -99,7 +99,7 @@ _TESTS = {
         needs=_FOR_TESTS,
     ),
     "test-alerts": Tool(
-        "the third tier's tests of alerts, the runbook and dashboards (npm, Go)",
+        "the third tier's tests of alerts, the runbook and dashboards (npm)",
         "dev.install_programs prometheus browser",
         _ALERTS,
         needs=_FOR_TESTS,
@@ -130,7 +130,7 @@ _TESTS = {
         needs=_FOR_TESTS,
     ),
     "check-monitoring": Tool(
-        "cause each alert, follow the runbook, check the dashboards (npm, Go)",
+        "cause each alert, follow the runbook, check the dashboards (npm)",
         "dev.install_programs prometheus browser",
         "pytest -q -m 'prometheus or monitoring' tests/grafana",
     ),

@@ -64,7 +64,7 @@ For a cluster with three brokers and two consumer groups, it exports every serie
 kafka_exporter {0.version} exports, with the same value: {0.series} series with {0.names} names.
 Only the metric for groups in ZooKeeper is missing. `lag_records`, lag in seconds, rates, the time
 to catch up and the `pegel_exporter_` metrics exist only here.
-`make tool NAME=check-monitoring` compares the two if Go is installed."""
+`make tool NAME=check-monitoring` compares the two if `kafka_exporter` is installed."""
 
 # Labels that grow with what a node hosts, and how many of their combinations are shown.
 _GROWING = (

@@ -16,7 +16,7 @@ GROUPS = {
         Part("image", "make image", 45, (*_HOSTS, "podman")),
     ),
     "monitoring": (
-        Part("alerts", "test-alerts", 240, ("chromium", "npm", "go")),
+        Part("alerts", "test-alerts", 240, ("chromium", "npm")),
         Part("dashboards", "dashboards --phase steady", 30, ("chromium", "npm")),
     ),
     "campaigns": (

@@ -16,6 +16,7 @@ VARIABLE = "PEGEL_TEST_NO_SKIPS"
 # Regular expressions for the test's id, and for the reason.
 _EXPECTED = (
     (r"client/suite/.*\[kafka", "what only Pegel has|this system has"),
+    (r"grafana/test_exporter\.py", "needs kafka_exporter"),
     (r"interop/test_clients\.py", "needs brokers that may be killed"),
     (r"process/test_data_directories\.py", "/dev/fuse"),
     (r"process/test_lifecycle\.py", "nohup"),
