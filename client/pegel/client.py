@@ -67,6 +67,7 @@ from pegel.runtime.clock import RealClock
 from pegel.runtime.integers import as_int
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.timeouts import time_limit_at
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls, as_tls
 from pegel.types import (
@@ -652,7 +653,7 @@ async def _in_time(close: Awaitable[None]) -> None:
     """Keep to an explicit timeout even if the member began to close earlier, without one."""
     deadline = current_ending().deadline
     with suppress(TimeoutError):
-        async with asyncio.timeout_at(None if deadline is None else deadline + _CLOSE_GRACE):
+        async with time_limit_at(None if deadline is None else deadline + _CLOSE_GRACE):
             await close
 
 

@@ -9,6 +9,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
+from pegel.runtime.timeouts import time_limit
 from pegel_tools.health.diagnosis import Examination
 
 _PAUSE = 1.0
@@ -24,7 +25,7 @@ async def wait_until_spared(
     """
     why = "the check of the cluster's health did not end"
     with suppress(TimeoutError):
-        async with asyncio.timeout(seconds):
+        async with time_limit(seconds):
             while True:
                 found = await examine()
                 answer = next((one for one in found.spare or () if one.node == node), None)

@@ -22,7 +22,7 @@ from typing import cast
 import pegel
 from pegel.config import Compression
 from pegel.errors import CommitFailedError, PegelError
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.timeouts import end_tasks, time_limit
 from pegel_bench.load import budget
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
@@ -178,7 +178,7 @@ class _Application:
         while len(self._unanswered) > most and not self._control.stopped:
             self._answered.clear()
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(_LOOK):
+                async with time_limit(_LOOK):
                     await self._answered.wait()
             self._tick(time.perf_counter())
 

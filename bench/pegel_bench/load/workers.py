@@ -24,6 +24,7 @@ from pegel.errors import PegelError
 from pegel.protocol.messages.share_fetch import ShareFetchRequest
 from pegel.protocol.record_batch import Record
 from pegel.protocol.schema import Message
+from pegel.runtime.timeouts import time_limit
 from pegel.testing.delivery import Place
 from pegel.testing.suite.messages.events import Acquire, Event, Exchange, Log, Settle
 from pegel.testing.suite.messages.shares import told
@@ -108,7 +109,7 @@ class Workers:
         while True:
             with contextlib.suppress(PegelError, TimeoutError):
                 async with (
-                    asyncio.timeout(random.uniform(*LIFE)),
+                    time_limit(random.uniform(*LIFE)),
                     self._client.queue(self._topic, group=self._group, prefetch=PREFETCH) as queue,
                 ):
                     async for job in queue:

@@ -18,6 +18,7 @@ from pegel.errors import (
     TransactionAbortedError,
     TransactionError,
 )
+from pegel.runtime.timeouts import time_limit
 from pegel.types import CommittedOffset, TopicPartition
 from pegel_bench.load.access import access
 from pegel_bench.load.workers import Workers, stop
@@ -149,7 +150,7 @@ class Load:
     async def _paced(self, seconds: float) -> None:
         """Pause, but only until the end of the test."""
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
+            async with time_limit(seconds):
                 await self._ends.wait()
 
     # -- the log

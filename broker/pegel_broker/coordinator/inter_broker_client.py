@@ -14,6 +14,7 @@ from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import time_limit
 from pegel_broker.replication.peer_link import PeerLink
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 
@@ -54,7 +55,7 @@ class InterBrokerClient:
         now = self._world.clock.monotonic
         deadline = now() + timeout
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 if node_id == self._node_id:
                     return await self._here(message)
                 link = self._link(node_id, message.api_key)

@@ -13,7 +13,7 @@ from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
-from pegel.runtime.timeouts import expire_in
+from pegel.runtime.timeouts import expire_in, time_limit
 from pegel_broker.handlers.request import Request
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.channel import ControllerUnavailableError
@@ -66,7 +66,7 @@ async def without_holding_up(request: Request[Message], work: Awaitable[T]) -> T
 
     timer = loop.call_later(CHECK_INTERVAL, check, check)
     try:
-        async with asyncio.timeout(None) as limit:
+        async with time_limit(None) as limit:
             return await work
     except TimeoutError:
         # The margin allows for a search that began just before the request arrived.

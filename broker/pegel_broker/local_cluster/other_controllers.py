@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Mapping
 
 from pegel.runtime import World
+from pegel.runtime.timeouts import time_limit
 from pegel.runtime.version import current_version
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.node.run import real_world
@@ -60,7 +61,7 @@ async def ask_for_leaders(
 
     async def ask(other: int, address: tuple[str, int]) -> None:
         try:
-            async with asyncio.timeout(TIMEOUT):
+            async with time_limit(TIMEOUT):
                 connection, response = await open_rpc(
                     network, _NoRequests(), address, hello, secrets
                 )

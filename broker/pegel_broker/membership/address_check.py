@@ -16,6 +16,7 @@ from contextlib import suppress
 
 from pegel.runtime import Network
 from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.timeouts import time_limit
 from pegel_controller.rpc.node_messages import AddressCheck
 
 ATTEMPTS = 3
@@ -86,7 +87,7 @@ class AdvertisedAddress:
     async def _connect(self, transports: list[asyncio.Transport]) -> None:
         """Add a connection to ``transports``, if the address accepts one."""
         with suppress(OSError, TimeoutError):
-            async with asyncio.timeout(CONNECT_TIMEOUT):
+            async with time_limit(CONNECT_TIMEOUT):
                 transport, _ = await self._network.connect(asyncio.Protocol, *self._address())
                 transports.append(transport)
 

@@ -15,7 +15,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import Event, LogLimit
 from pegel.runtime.ticks import next_tick
-from pegel.runtime.timeouts import BroadcastEvent, end_tasks
+from pegel.runtime.timeouts import BroadcastEvent, end_tasks, time_limit
 from pegel_broker.membership.load_meter import LoadMeter
 from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
 from pegel_controller.control.heartbeat_gaps import SILENCE_MAX
@@ -207,7 +207,7 @@ class BrokerSession:
 
     async def _may_leave_within(self, timeout: float) -> bool:
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 await self._may_leave.wait()
         except TimeoutError:
             return False

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
-
 from pegel.admin.base import AdminBase, brokers_share_ms
 from pegel.admin.types import QuorumDescription, QuorumReplica
 from pegel.cluster.network.pool import Endpoint
@@ -26,6 +24,7 @@ from pegel.protocol.messages.remove_raft_voter import (
     RemoveRaftVoterResponse,
 )
 from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.timeouts import time_limit
 
 METADATA_TOPIC = "__cluster_metadata"
 CONTROLLER_LISTENER = "CONTROLLER"
@@ -93,7 +92,7 @@ class QuorumAdmin(AdminBase):
             )
 
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 return await self._cluster.metadata.ask_hedged(ask)
         except TimeoutError:
             raise RequestTimeoutError(f"no broker answered within {timeout:g} s") from None
@@ -119,7 +118,7 @@ class QuorumAdmin(AdminBase):
             return broker, answer
 
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 if not metadata.view.brokers:  # only the cut-off broker may be known
                     await metadata.refresh(timeout=timeout)
                 informed, answer = await metadata.ask_hedged(ask)

@@ -25,7 +25,7 @@ from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
 from pegel.runtime.encryption import EncryptedNetwork
-from pegel.runtime.timeouts import expire_in, unless
+from pegel.runtime.timeouts import expire_in, time_limit, unless
 from pegel.security.tls import client_contexts
 from pegel.types import TopicPartition
 
@@ -100,7 +100,7 @@ class Cluster:
                     break
                 turn = left if attempt_timeout is None else min(left, attempt_timeout)
                 try:
-                    async with asyncio.timeout(turn) as limit:
+                    async with time_limit(turn) as limit:
                         if self.pool.ready(endpoint, purpose) is None:
                             # On a distant link, connecting would leave no time for the response.
                             await self.pool.get(endpoint, purpose)
@@ -151,7 +151,7 @@ class Cluster:
 
         if len(endpoints) > 1:
             with suppress(PegelError, TimeoutError):  # the request itself will report the problem
-                async with asyncio.timeout(timeout / 3):
+                async with time_limit(timeout / 3):
                     first = await ask_hedged(endpoints, greet)
                 endpoints.sort(key=lambda endpoint: endpoint != first)
 
@@ -168,7 +168,7 @@ class Cluster:
 
         self.pool.name_user()  # here, because ``ask`` runs in tasks of its own
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 return await self.metadata.ask_hedged(ask)
         except TimeoutError:
             raise self.metadata.no_answer(timeout) from None

@@ -24,6 +24,7 @@ from pegel.cluster.patience import Cause, Ending
 from pegel.errors import PegelError
 from pegel.runtime.caller import setting
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import time_limit
 
 _log = logging.getLogger("pegel.client")
 
@@ -219,7 +220,7 @@ class ClosingWait:
 
     async def until(self, work: Callable[[], Awaitable[object]]) -> bool:
         """Run ``work``; cancel it and return False when it is time to give up."""
-        limit = asyncio.timeout(None)
+        limit = time_limit(None)
         timer: asyncio.Handle
 
         def look() -> None:

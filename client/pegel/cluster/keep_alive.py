@@ -19,6 +19,7 @@ from typing import Any, Protocol
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.runtime.threads import START_RETRY, try_start
+from pegel.runtime.timeouts import time_limit
 
 _STOP_TIMEOUT = 2.0
 
@@ -133,7 +134,7 @@ class HeartbeatThread:
         self._on_end = lambda: here.call_soon_threadsafe(ended.set)
         loop.call_soon_threadsafe(stop.set)
         with suppress(TimeoutError):
-            async with asyncio.timeout(_STOP_TIMEOUT):
+            async with time_limit(_STOP_TIMEOUT):
                 await ended.wait()
                 thread.join()  # returns at once
 

@@ -17,6 +17,7 @@ from pegel.protocol.messages.list_offsets import (
 )
 from pegel.runtime.plurals import counted, span
 from pegel.runtime.steps import ELEMENTS_PER_TURN
+from pegel.runtime.timeouts import time_limit
 from pegel.types import TopicPartition
 
 if TYPE_CHECKING:  # brokers use ``ask_leader`` without the rest of the client
@@ -198,7 +199,7 @@ async def ask_leader(
     # Older versions take this for a timestamp, and return the beginning (KIP-734).
     min_version = 7 if MAX_TIMESTAMP in times.values() else 0
     try:
-        async with asyncio.timeout(timeout):
+        async with time_limit(timeout):
             response = await pool.ask(
                 leader, request, ListOffsetsResponse, timeout=timeout, min_version=min_version
             )

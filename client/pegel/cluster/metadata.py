@@ -48,7 +48,7 @@ from pegel.protocol.messages.metadata import (
 )
 from pegel.runtime import Clock
 from pegel.runtime.plurals import CREATE_TOPIC, span
-from pegel.runtime.timeouts import retrieve
+from pegel.runtime.timeouts import retrieve, time_limit
 from pegel.types import check_topic_name
 
 T = TypeVar("T")
@@ -301,7 +301,7 @@ class Metadata:
             asked = self._asking
             wait = self._options.request_timeout if timeout is None else timeout
             try:
-                async with asyncio.timeout(wait):
+                async with time_limit(wait):
                     await asyncio.wait([task])
             except TimeoutError:
                 raise self.no_answer(total_timeout or wait) from None
@@ -428,7 +428,7 @@ class Metadata:
         portions: list[list[str] | None] = [None] if topics is None else [*in_portions(topics)]
         described: MetadataResponse | None = None
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 for portion in portions or [[]]:
                     wanted = None
                     if portion is not None:
@@ -496,7 +496,7 @@ class Metadata:
             ConnectionFailedError: no broker responds.
         """
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 for portion in in_portions(topic_ids):
                     topics = [MetadataRequestTopic(topic_id=i, name=None) for i in portion]
                     request = MetadataRequest(topics=topics, allow_auto_topic_creation=False)

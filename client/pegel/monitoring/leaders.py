@@ -29,6 +29,7 @@ from pegel.protocol.messages.fetch import (
 from pegel.protocol.messages.metadata import MetadataResponse
 from pegel.protocol.schema import NULL_UUID
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import time_limit
 from pegel.types import TopicPartition
 
 # Partitions per request: a broker handles a request in one piece, while others wait.
@@ -134,7 +135,7 @@ class LeaderQuestions:
                     self._on_error(error)
 
         try:
-            async with asyncio.timeout(self._timeout):
+            async with time_limit(self._timeout):
                 await asyncio.gather(*(ask() for _ in wanted[:_RECORDS_AT_A_TIME]))
         except TimeoutError:  # use what has arrived; the others are requested next time
             self._on_error(

@@ -19,6 +19,7 @@ from pegel.producer.batch import ProducerBatch
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity, SequenceState
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import time_limit
 
 # Gap between the numbers of two batches, so that one can be split repeatedly.
 _NUMBER_SPAN: Final = 1 << 24
@@ -257,7 +258,7 @@ class BufferMemory:
         entry = (size, future)
         self._waiters.append(entry)
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 await Forwarded(future)
         except BaseException as error:
             if future.done() and not future.cancelled() and future.exception() is None:

@@ -11,6 +11,7 @@ import asyncio
 from pegel.errors import RequestTimeoutError
 from pegel.producer.batch import ProducerBatch, on_send_cancelled
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import time_limit_at
 from pegel.types import RecordMetadata
 
 
@@ -36,7 +37,7 @@ async def acknowledged_within(
 ) -> RecordMetadata:
     """Like ``acknowledged``, but raise RequestTimeoutError at the loop time ``ends``."""
     try:
-        async with asyncio.timeout_at(ends):
+        async with time_limit_at(ends):
             return await acknowledged(batch, index)
     except TimeoutError:
         raise RequestTimeoutError(

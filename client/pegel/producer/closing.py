@@ -13,6 +13,7 @@ from pegel.cluster.ending import ClosingWait, current_ending, with_notes
 from pegel.cluster.patience import SHORT_WAIT, Ending
 from pegel.producer.sender import Sender
 from pegel.runtime.plurals import counted
+from pegel.runtime.timeouts import time_limit
 
 _log = logging.getLogger("pegel.producer")
 
@@ -65,7 +66,7 @@ async def _drain(sender: Sender) -> None:
     """Flush; records that are sent meanwhile get only a short wait, as there may be no end."""
     await sender.flush()
     with suppress(TimeoutError):
-        async with asyncio.timeout(SHORT_WAIT):
+        async with time_limit(SHORT_WAIT):
             await flush_all(sender)
 
 

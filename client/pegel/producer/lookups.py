@@ -10,7 +10,7 @@ from itertools import islice
 from typing import Any, Generic, TypeVar
 
 from pegel.errors import PegelError
-from pegel.runtime.timeouts import retrieve
+from pegel.runtime.timeouts import retrieve, time_limit
 from pegel.types import check_topic_name
 
 T = TypeVar("T")
@@ -80,7 +80,7 @@ class Lookups(Generic[T]):
         me = object()
         try:
             try:
-                async with asyncio.timeout(timeout):
+                async with time_limit(timeout):
                     while True:
                         line.waiting[me] = woken = self._loop.create_future()
                         await woken

@@ -69,6 +69,7 @@ from pegel.runtime.arguments import check_time_left, created_by
 from pegel.runtime.deprecation import deprecated, deprecated_plumbing
 from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import time_limit, time_limit_at
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
 
 
@@ -362,7 +363,7 @@ class Producer(Generic[K, V]):
         if ends is None:
             return await delivery
         try:
-            async with asyncio.timeout_at(ends):
+            async with time_limit_at(ends):
                 return await delivery
         except TimeoutError:
             raise RequestTimeoutError(
@@ -651,7 +652,7 @@ class Producer(Generic[K, V]):
         losses, timeout = self._sender.losses, as_int(timeout)
         with losses.flushing():
             try:
-                async with asyncio.timeout(timeout):
+                async with time_limit(timeout):
                     await self._flush()
             except TimeoutError:
                 raise RequestTimeoutError(

@@ -51,6 +51,7 @@ from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitResponse,
 )
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import time_limit
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.producer")
@@ -246,7 +247,7 @@ class Transactor:
                 )
             try:
                 with suppress(PegelError):
-                    async with asyncio.timeout(OWN_CLOSE_WAIT):
+                    async with time_limit(OWN_CLOSE_WAIT):
                         await self.abort()
             except TimeoutError:
                 return False
@@ -367,7 +368,7 @@ class Transactor:
                 if isinstance(step, Wait):
                     break
                 try:
-                    async with asyncio.timeout(None) as self._request_limit:
+                    async with time_limit(None) as self._request_limit:
                         await self._do(step)
                 except TimeoutError:
                     break

@@ -128,7 +128,7 @@ class Network(Protocol):
     async def connect(
         self, factory: Callable[[], P], host: str, port: int
     ) -> tuple[asyncio.Transport, P]:
-        """Open one connection. The caller sets the time-out (``asyncio.timeout``).
+        """Open one connection. The caller sets the time-out (``time_limit``).
 
         ``factory`` is called once the host has accepted the connection.
 

@@ -3,17 +3,62 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 from collections.abc import Callable, Coroutine, Iterable
 from contextlib import suppress
+from types import TracebackType
 from typing import Any, TypeVar
 
 T = TypeVar("T")
 
 
+class _CorrectedTimeout(asyncio.Timeout):  # type: ignore[misc]
+    """Raises TimeoutError also in a task that is cleaning up after a cancellation.
+
+    There, Python raises CancelledError before version 3.11.3, which ends the clean-up. Debian 12
+    has 3.11.2.
+    """
+
+    async def __aenter__(self) -> _CorrectedTimeout:
+        self._earlier_cancellations = cancellations()
+        await super().__aenter__()
+        return self
+
+    async def __aexit__(
+        self,
+        kind: type[BaseException] | None,
+        error: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        await super().__aexit__(kind, error, trace)
+        is_cancelled_again = cancellations() > self._earlier_cancellations
+        if kind is asyncio.CancelledError and self.expired() and not is_cancelled_again:
+            raise TimeoutError from error
+
+
+_Timeout = _CorrectedTimeout if sys.version_info < (3, 11, 3) else asyncio.Timeout
+
+
+def time_limit(seconds: float | None) -> asyncio.Timeout:
+    """Like ``asyncio.timeout``, but the same on all supported versions of Python."""
+    return _Timeout(None if seconds is None else asyncio.get_running_loop().time() + seconds)
+
+
+def time_limit_at(deadline: float | None) -> asyncio.Timeout:
+    """Like ``time_limit``, with a deadline by the event loop's clock."""
+    return _Timeout(deadline)
+
+
+def cancellations() -> int:
+    """Return how often the current task has been asked to end."""
+    task = asyncio.current_task()
+    return 0 if task is None else task.cancelling()
+
+
 async def within(future: asyncio.Future[T], timeout: float) -> T:
     """The result of ``future``, which must belong to the caller, within ``timeout`` seconds.
 
-    Like ``asyncio.timeout`` around the wait, at a third of the cost: it completes the future
+    Like ``time_limit`` around the wait, at a third of the cost: it completes the future
     itself, instead of cancelling a task and then finding out why.
 
     Raises:

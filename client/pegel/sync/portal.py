@@ -27,7 +27,7 @@ from pegel.producer import unclosed
 from pegel.runtime.caller import calling_thread, running_callback
 from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import refuse
+from pegel.runtime.timeouts import refuse, time_limit
 from pegel.sync.loop_thread import LoopThread
 from pegel.sync.reentry import SharedLocks
 from pegel.types import TopicPartition
@@ -356,7 +356,7 @@ async def outcome_within(outcome: Callable[[], Awaitable[T]], timeout: float | N
     """Wait for a record. Raises RequestTimeoutError."""
     timeout = as_int(timeout)
     try:
-        async with asyncio.timeout(timeout):
+        async with time_limit(timeout):
             return await outcome()
     except TimeoutError:
         raise RequestTimeoutError(f"no acknowledgement in {span(timeout or 0)}") from None

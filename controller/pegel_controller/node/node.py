@@ -18,6 +18,7 @@ from pegel.metrics.listener import ListenerCounters
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import Event, LogLimit
+from pegel.runtime.timeouts import time_limit
 from pegel_controller.control.controller import Controller, NotActiveError
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.metadata import (
@@ -259,7 +260,7 @@ class ControllerNode:
             return
         if self.raft.is_leader and len(self.status().voters) > 1:
             try:
-                async with asyncio.timeout(HAND_OVER_TIMEOUT):
+                async with time_limit(HAND_OVER_TIMEOUT):
                     await self.raft.transfer_leadership()
             except TimeoutError:
                 _log.info("leadership was not handed over: no controller took over in time")

@@ -6,6 +6,7 @@ import asyncio
 
 from pegel.runtime import Network
 from pegel.runtime.encryption import unencrypted
+from pegel.runtime.timeouts import time_limit
 
 # While a killed process is being torn down, its listener may accept a connection that then breaks.
 ATTEMPTS = 6
@@ -21,7 +22,7 @@ async def process_is_gone(network: Network, host: str, port: int) -> bool:
     """Whether the connection is refused. A time-out proves nothing: the process may be paused."""
     for _ in range(ATTEMPTS):
         try:
-            async with asyncio.timeout(TIMEOUT):
+            async with time_limit(TIMEOUT):
                 transport, _ = await unencrypted(network).connect(_Silent, host, port)
         except ConnectionRefusedError:
             return True

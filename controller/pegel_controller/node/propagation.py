@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from operator import itemgetter
 
-from pegel.runtime.timeouts import refuse
+from pegel.runtime.timeouts import refuse, time_limit
 
 # Live brokers that have not applied an index.
 Behind = Callable[[int], Sequence[int]]
@@ -32,7 +32,7 @@ class MetadataPropagation:
         self.check()
         try:
             with suppress(TimeoutError):
-                async with asyncio.timeout(timeout):
+                async with time_limit(timeout):
                     await waiter
         finally:
             if waiter.cancelled():

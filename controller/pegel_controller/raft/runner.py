@@ -10,7 +10,7 @@ from random import Random
 from pegel.runtime import World
 from pegel.runtime.disk import DiskResult
 from pegel.runtime.pauses import Pauses
-from pegel.runtime.timeouts import shielded
+from pegel.runtime.timeouts import shielded, time_limit
 from pegel_controller.raft import views
 from pegel_controller.raft.errors import RaftClosedError, RaftError
 from pegel_controller.raft.interfaces import RaftStateMachine, RaftStatus, RaftTransport
@@ -313,7 +313,7 @@ class RaftRunner:
         self._schedule_pump()
         waiter = self._waiting.other_leader()
         try:
-            async with asyncio.timeout(self._options.election_timeout_max):
+            async with time_limit(self._options.election_timeout_max):
                 await waiter
         except TimeoutError:
             raise RaftError(f"node {target} did not take over in time") from None

@@ -14,7 +14,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Network, World
 from pegel.runtime.log_events import LogLimit
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import end_tasks, within
+from pegel.runtime.timeouts import end_tasks, time_limit, within
 from pegel.runtime.version import current_version
 from pegel_controller.metadata.log_id import are_different
 from pegel_controller.metadata.wire import Wire
@@ -158,7 +158,7 @@ class ControllerChannel:
         left = self._searching_since + within - self._world.clock.monotonic()
         if self._connection is None and left > 0:
             with suppress(TimeoutError):
-                async with asyncio.timeout(left):
+                async with time_limit(left):
                     await self._connected.wait()
         return self._connection is not None
 
@@ -240,7 +240,7 @@ class ControllerChannel:
                     # good. Without this, the wait below would return at once, for ever, and block
                     # the event loop.
                     self._connected.clear()
-                    async with asyncio.timeout(deadline - now()):
+                    async with time_limit(deadline - now()):
                         await self._connected.wait()
                     continue
                 may_repeat = retry_sent or (is_change and self._remembers)

@@ -15,7 +15,7 @@ from pegel.errors import in_words
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Network, World
 from pegel.runtime.log_events import LogLimit
-from pegel.runtime.timeouts import end_tasks, retrieve
+from pegel.runtime.timeouts import end_tasks, retrieve, time_limit
 from pegel.runtime.version import current_version
 from pegel_controller.rpc.dialing import dial
 from pegel_controller.rpc.framing import Frame, RpcConnection, RpcError, RpcRefusedError
@@ -238,7 +238,7 @@ class RaftLinks:
     async def answers_at(self, peer_id: int, address: tuple[str, int]) -> bool:
         """Whether this very controller of this cluster answers at an address that is not in use."""
         try:
-            async with asyncio.timeout(PROBE_TIMEOUT):
+            async with time_limit(PROBE_TIMEOUT):
                 opened = await self._attempt(peer_id, self._world.network, address)
         except (OSError, RpcError):
             return False
@@ -304,7 +304,7 @@ class RaftLinks:
                 back_off = BACK_OFF_MIN
                 continue
             try:
-                async with asyncio.timeout(back_off):
+                async with time_limit(back_off):
                     await lost.wait()
             except TimeoutError:
                 back_off = min(2 * back_off, BACK_OFF_MAX)

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import gc
+from contextlib import suppress
 
 import pytest
 
-from pegel.runtime.timeouts import BroadcastEvent, shielded, unless, within
+from pegel.runtime.timeouts import BroadcastEvent, shielded, time_limit, unless, within
 
 
 async def test_a_result_in_time_is_returned_and_leaves_no_timer() -> None:
@@ -85,3 +86,25 @@ async def test_shielded_work_outlives_a_waiter_and_its_error_is_not_logged(outco
         with pytest.raises(asyncio.CancelledError if outcome == "cancelled" else OSError):
             await patient
     assert logged == []
+
+
+@pytest.mark.parametrize("is_cancelled_again", [False, True])
+async def test_a_limit_in_a_cancelled_task_ends_only_its_own_block(is_cancelled_again):
+    went_on = []
+
+    async def clean_up():
+        task = asyncio.current_task()
+        try:
+            task.cancel()
+            await asyncio.Future()
+        finally:
+            if is_cancelled_again:  # in the same turn as the limit expires
+                asyncio.get_running_loop().call_soon(task.cancel)
+            with suppress(TimeoutError):
+                async with time_limit(0):
+                    await asyncio.Future()
+            went_on.append(True)
+
+    await asyncio.wait([task := asyncio.create_task(clean_up())])
+    assert task.cancelled()
+    assert bool(went_on) != is_cancelled_again

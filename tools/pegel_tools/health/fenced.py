@@ -18,6 +18,7 @@ from pegel.protocol.messages.describe_configs import (
     DescribeConfigsResource,
     DescribeConfigsResponse,
 )
+from pegel.runtime.timeouts import time_limit
 from pegel_tools.health.losses import SILENT_MS
 
 
@@ -48,7 +49,7 @@ async def _responds(client: AsyncClient, broker: BrokerDescription, timeout: flo
     request = DescribeConfigsRequest(resources=[own])
     endpoint = Endpoint(broker.node_id, broker.host, broker.port)
     try:
-        async with asyncio.timeout(timeout):
+        async with time_limit(timeout):
             pool = client._cluster.pool
             response = await pool.ask(endpoint, request, DescribeConfigsResponse, timeout=timeout)
     except (PegelError, TimeoutError):

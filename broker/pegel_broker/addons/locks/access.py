@@ -10,7 +10,7 @@ from typing import Protocol, TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel.runtime.timeouts import BroadcastEvent
+from pegel.runtime.timeouts import BroadcastEvent, time_limit
 from pegel_broker.addons.locks.batcher import RequestBatcher
 from pegel_broker.addons.locks.pacing import LargeReadPacing, SmallReadPacing
 from pegel_broker.addons.locks.watches import StateWatches
@@ -98,7 +98,7 @@ class StateAccess(BrokerService):
     async def revision_now(self) -> int:
         """A revision that includes all changes that any broker confirmed before this call."""
         with suppress(StateAccessError, TimeoutError):
-            async with asyncio.timeout(NOW_TIMEOUT):
+            async with time_limit(NOW_TIMEOUT):
                 await self.current()
         return self.revision
 
@@ -131,7 +131,7 @@ class StateAccess(BrokerService):
         self._changing += 1
         try:
             # The call has a time-out of its own.
-            limit = asyncio.timeout(TIMEOUT) if self._changes.locked() else nullcontext()
+            limit = time_limit(TIMEOUT) if self._changes.locked() else nullcontext()
             async with limit, self._changes:
                 if self._changing > CROWD and isinstance(request, ChangeStateRequest):
                     request = replace(request, is_crowded=True)

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.timeouts import end_tasks, time_limit
 
 # Minimum and maximum seconds between two rounds.
 PAUSE_MIN, PAUSE_MAX = 0.05, 10.0
@@ -35,7 +35,7 @@ class RetriedCheck:
                 return
             await asyncio.sleep(PAUSE_MIN)
             with suppress(TimeoutError):
-                async with asyncio.timeout(pause):
+                async with time_limit(pause):
                     await self._woken.wait()
             pause = min(2 * pause, PAUSE_MAX)
 

@@ -21,6 +21,7 @@ from typing import TypeVar
 from pegel.runtime import World
 from pegel.runtime.disk import DiskQueue
 from pegel.runtime.disk_retry import is_temporary
+from pegel.runtime.timeouts import time_limit
 from pegel_broker.log.checking.segment_check import SegmentCheck
 from pegel_broker.log.compaction import decisions
 from pegel_broker.log.compaction.compaction_pass import CompactionPass, GivenUpError, Step
@@ -124,7 +125,7 @@ class Cleaner:
         while (left := began + interval() - now()) > 0:
             self._configs_changed.clear()
             with suppress(TimeoutError):
-                async with asyncio.timeout(left):
+                async with time_limit(left):
                     await self._configs_changed.wait()
 
     def on_configs_changed(self) -> None:

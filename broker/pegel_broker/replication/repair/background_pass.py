@@ -9,6 +9,7 @@ from collections.abc import Callable
 
 from pegel.runtime import Clock
 from pegel.runtime.log_events import Event
+from pegel.runtime.timeouts import time_limit
 from pegel_broker.log.log_check import LogCheck
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.replication.repair.journal import Journal, Progress
@@ -50,7 +51,7 @@ class BackgroundPass:
         while (seconds := self._due_in()) is None or seconds > 0:
             self._changed.clear()
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(seconds and max(seconds, 1 / STEPS_PER_SECOND)):
+                async with time_limit(seconds and max(seconds, 1 / STEPS_PER_SECOND)):
                     await self._changed.wait()
 
     def _due_in(self) -> float | None:

@@ -10,7 +10,7 @@ from math import inf
 
 from pegel.runtime.clock import Clock
 from pegel.runtime.threads import in_thread
-from pegel.runtime.timeouts import shielded
+from pegel.runtime.timeouts import shielded, time_limit
 from pegel.runtime.web import WebError
 from pegel_broker.security.sasl.tokens import (
     IssuerKey,
@@ -82,7 +82,7 @@ class Issuer:
             if lately and not is_loading:
                 raise
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(KEYS_TIMEOUT):
+            async with time_limit(KEYS_TIMEOUT):
                 await self._renewed()
         return self._proven(token)
 

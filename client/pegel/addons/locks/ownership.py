@@ -11,6 +11,7 @@ from pegel.addons.locks.session import Session
 from pegel.errors import LockError, LockLostError
 from pegel.runtime.deprecation import deprecated_plumbing
 from pegel.runtime.integers import as_int
+from pegel.runtime.timeouts import time_limit
 
 
 @deprecated_plumbing("mark_released", "mark_set")
@@ -32,7 +33,7 @@ class Loss:
         released.
         """
         with suppress(TimeoutError):
-            async with asyncio.timeout(as_int(timeout)):
+            async with time_limit(as_int(timeout)):
                 await self._decided.wait()
         return self.is_set()
 

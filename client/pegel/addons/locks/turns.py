@@ -28,7 +28,7 @@ from pegel.runtime.arguments import check_number
 from pegel.runtime.caller import calling_task, calling_thread
 from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import end_tasks, shielded
+from pegel.runtime.timeouts import end_tasks, shielded, time_limit
 
 _log = logging.getLogger("pegel.state")
 
@@ -148,7 +148,7 @@ class Contender:
                     left = None if ends is None else ends - now()
                     if left is not None and left <= 0:
                         raise TimeoutError
-                    async with asyncio.timeout(left):
+                    async with time_limit(left):
                         place = await self._wait(contest, session, place)
                     if place is not None and contest.kind is Kind.LOCK:
                         self._start(self._record_owner_since(contest, session, place))

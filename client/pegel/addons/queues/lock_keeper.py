@@ -17,7 +17,7 @@ from pegel.addons.queues.job import Job, Outcome
 from pegel.addons.queues.member import Place
 from pegel.addons.queues.share_session import Acknowledgement, ShareSession
 from pegel.errors import PegelError
-from pegel.runtime.timeouts import BroadcastEvent
+from pegel.runtime.timeouts import BroadcastEvent, time_limit_at
 
 _log = logging.getLogger("pegel.consumer")
 
@@ -143,7 +143,7 @@ class LockKeeper:
         while not self._is_stopped:
             due = renewed + (self.session.lock_seconds * _RENEWED_AFTER or _LOOK)
             with suppress(TimeoutError):
-                async with asyncio.timeout_at(due):
+                async with time_limit_at(due):
                     await self._has_news.wait()
             self._has_news.clear()
             is_due = now() >= due

@@ -18,7 +18,7 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatRequest,
     ShareGroupHeartbeatResponse,
 )
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.timeouts import end_tasks, time_limit
 
 _log = logging.getLogger("pegel.consumer")
 
@@ -82,7 +82,7 @@ class ShareMember:
                     self.changed.set()
                     return
             with suppress(TimeoutError):
-                async with asyncio.timeout(pause):
+                async with time_limit(pause):
                     await self._leaving.wait()
 
     async def _heartbeat(self) -> float:

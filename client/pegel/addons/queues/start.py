@@ -17,6 +17,7 @@ from pegel.cluster.list_offsets import EARLIEST
 from pegel.cluster.network.pool import Endpoint
 from pegel.errors import BrokerError, GroupError, PegelError
 from pegel.runtime.plurals import counted
+from pegel.runtime.timeouts import time_limit
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
@@ -62,7 +63,7 @@ async def begin_with_oldest(
 async def _until_known(cluster: Cluster, group: str, broker: Endpoint) -> None:
     """A leader that is asked for jobs before it knows the config begins at the end, for good."""
     with suppress(PegelError, TimeoutError):  # a broker that is down learns it before it leads
-        async with asyncio.timeout(_SPREADS):
+        async with time_limit(_SPREADS):
             while True:
                 if await group_config(cluster, group, _RESET, _SPREADS, broker) == _EARLIEST:
                     return

@@ -25,7 +25,7 @@ from pegel.cluster.ending import ClosingWait, current_ending, ending_as, within_
 from pegel.cluster.patience import Ending
 from pegel.errors import ClosedError, PegelError, in_words
 from pegel.runtime.plurals import counted
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.timeouts import end_tasks, time_limit
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
@@ -112,7 +112,7 @@ class JobSupply:
         await held.keeper.catch_up()
         for keeper in [keeper for keeper in self._keepers.values() if keeper.is_behind]:
             with suppress(TimeoutError):
-                async with asyncio.timeout(_WAIT):
+                async with time_limit(_WAIT):
                     await keeper.catch_up()
         return not held.is_lost
 
@@ -195,7 +195,7 @@ class JobSupply:
             )
         else:
             with suppress(TimeoutError):
-                async with asyncio.timeout(min(within, _LOOK)):
+                async with time_limit(min(within, _LOOK)):
                     await self._member.changed.wait()
         self._check_fetches()
 
@@ -357,7 +357,7 @@ class JobSupply:
 
     async def _end(self, session: ShareSession, timeout: float) -> None:
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 await session.end()
         except (PegelError, TimeoutError) as error:
             _log.info(

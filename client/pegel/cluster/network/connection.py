@@ -38,7 +38,7 @@ from pegel.runtime.handshakes import PASSING, Cause, HandshakeError
 from pegel.runtime.network import can_tell_losses, discard_unsent, is_unheard, unacknowledged_bytes
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import refuse, within
+from pegel.runtime.timeouts import refuse, time_limit, within
 from pegel.runtime.version import NUMBER
 from pegel.security.credentials import Credentials
 from pegel.security.tls import ADVICE
@@ -231,7 +231,7 @@ class Connection:
         """
         connection = cls(host, port, client_id, max_frame_bytes)
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 await network.connect(lambda: connection._wire, host, port)
                 if negotiate:
                     try:

@@ -6,6 +6,7 @@ import asyncio
 
 from pegel.protocol.api_keys import ApiKey
 from pegel.runtime import Network
+from pegel.runtime.timeouts import time_limit
 
 # The start of an HTTP response, read as a frame size.
 HTTP = int.from_bytes(b"HTTP", "big")
@@ -52,7 +53,7 @@ async def is_controller(network: Network, host: str, port: int) -> bool:
     assert isinstance(protocol, _Listening)
     try:
         transport.write(_QUESTION)
-        async with asyncio.timeout(_TIMEOUT):
+        async with time_limit(_TIMEOUT):
             return await protocol.told
     except TimeoutError:
         return False

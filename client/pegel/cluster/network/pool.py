@@ -30,7 +30,7 @@ from pegel.runtime import Clock, Network
 from pegel.runtime.limited_log import LimitedLog
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import retrieve, shielded
+from pegel.runtime.timeouts import cancellations, retrieve, shielded, time_limit
 from pegel.security.credentials import PasswordCredentials
 
 M = TypeVar("M", bound=Message)
@@ -259,7 +259,7 @@ class ConnectionPool:
             task = asyncio.get_running_loop().create_task(self._connect(endpoint, key))
             task.add_done_callback(retrieve)
             self._opening[key] = opening = (endpoint, task)
-        cancellations = _cancellations()
+        earlier = cancellations()
         try:
             return await shielded(opening[1])
         except asyncio.CancelledError:
@@ -267,7 +267,7 @@ class ConnectionPool:
                 raise
             if self._closed:
                 raise ClosedError("the client is closed") from None
-            if _cancellations() > cancellations:  # The end of the event loop cancels both.
+            if cancellations() > earlier:  # The end of the event loop cancels both.
                 raise
             # If the broker has moved, use the attempt at its new address; otherwise callers would
             # keep cancelling each other's attempts.
@@ -364,7 +364,7 @@ class ConnectionPool:
             return connection, timeout
         ends = self._clock.monotonic() + timeout
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 connection = await self.get(endpoint, purpose)
         except TimeoutError:
             raise RequestTimeoutError(f"{endpoint} did not answer in {span(timeout)}") from None
@@ -471,9 +471,3 @@ class ConnectionPool:
         self._close_retired(lambda _: True)
         if tasks:
             await asyncio.wait(tasks)
-
-
-def _cancellations() -> int:
-    """Return how often the current task has been asked to stop."""
-    task = asyncio.current_task()
-    return 0 if task is None else task.cancelling()

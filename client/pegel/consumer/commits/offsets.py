@@ -31,7 +31,7 @@ from pegel.protocol.messages.offset_fetch import (
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitResponse
 from pegel.runtime.integers import with_ints
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import BroadcastEvent
+from pegel.runtime.timeouts import BroadcastEvent, time_limit, time_limit_at
 from pegel.types import CommittedOffset, TopicPartition, as_partition
 
 _log = logging.getLogger("pegel.consumer")
@@ -330,7 +330,7 @@ class AutoCommit:
             PegelError: not committed within ``timeout`` seconds.
         """
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 if self._task is not None:  # it retries by itself
                     self._is_awaited.set()
                     await asyncio.wait([self._task])
@@ -396,7 +396,7 @@ class AutoCommit:
         loop = asyncio.get_running_loop()
         if loop.time() < self._not_before:
             with suppress(TimeoutError):
-                async with asyncio.timeout_at(self._not_before):
+                async with time_limit_at(self._not_before):
                     await self._is_awaited.wait()
         self._not_before = loop.time() + _COMMIT_GAP
 
@@ -443,7 +443,7 @@ async def by_hand(
         return
     ends = asyncio.get_running_loop().time() + timeout
     try:
-        async with asyncio.timeout(timeout):
+        async with time_limit(timeout):
             await auto.turn.acquire()
     except TimeoutError:
         raise not_in_time(timeout) from None

@@ -23,7 +23,7 @@ from pegel.consumer.reading.progress import Progress
 from pegel.consumer.subscription import Subscription
 from pegel.errors import CommitFailedError, GroupError
 from pegel.runtime.limited_log import some
-from pegel.runtime.timeouts import BroadcastEvent
+from pegel.runtime.timeouts import BroadcastEvent, time_limit
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
@@ -209,7 +209,7 @@ class HandOverRunner:
         try:
             grace = min(_TRANSACTION_GRACE, self._options.max_poll_interval / 2)
             with suppress(TimeoutError):
-                async with asyncio.timeout(grace):
+                async with time_limit(grace):
                     await self._wait_for_program()
             self._hand_over.on_grace_period_ended()
             self._progress.interrupt()

@@ -14,6 +14,7 @@ from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.runtime.caller import Caller, acting_for, current_caller, running_callback
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import time_limit
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
@@ -82,7 +83,7 @@ class ReaderWork:
         """Give another thread or task ``timeout`` seconds to end the work that it has begun."""
         if self._runner not in (None, current_caller()):
             with suppress(TimeoutError):
-                async with asyncio.timeout(timeout):
+                async with time_limit(timeout):
                     await self._ended.wait()
 
     async def call_hook(self, name: str, hook: Hook, partitions: Sequence[TopicPartition]) -> None:

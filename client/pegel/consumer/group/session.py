@@ -48,6 +48,7 @@ from pegel.errors import CommitFailedError, GroupError, PegelError
 from pegel.metrics.clients import ConsumerStats
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.limited_log import LimitedLog
+from pegel.runtime.timeouts import time_limit, time_limit_at
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
@@ -200,7 +201,7 @@ class GroupSession:
             else:
                 self._stepped.clear()
                 try:
-                    async with asyncio.timeout_at(ends):
+                    async with time_limit_at(ends):
                         await self._stepped.wait()
                 except TimeoutError:
                     return False
@@ -262,7 +263,7 @@ class GroupSession:
             if self._options.commit == "batch":
                 # During a rebalance, the group accepts commits only from members that rejoin.
                 with suppress(PegelError, TimeoutError):
-                    async with asyncio.timeout(timeout / 4):
+                    async with time_limit(timeout / 4):
                         # The group keeps its start even if no read has run ``on_assigned``.
                         await self.offsets.find_positions(self._hand_over.unannounced, timeout / 4)
                 with suppress(PegelError):
@@ -295,7 +296,7 @@ class GroupSession:
         if not self._has_begun:
             return
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 await self._member.leave(timeout)
         except (TimeoutError, PegelError) as error:
             _log.warning(

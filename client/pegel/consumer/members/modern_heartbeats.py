@@ -24,6 +24,7 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
     TopicPartitions,
 )
 from pegel.protocol.wire import cheap_elements
+from pegel.runtime.timeouts import time_limit
 
 _JOINS, _LEAVES, _WILL_RETURN = 0, -1, -2  # member epochs with a meaning
 # First pause after a new assignment, and how fast it grows to the usual interval: partitions that
@@ -246,7 +247,7 @@ class ModernHeartbeats:
 
     async def _pause(self, seconds: float | None) -> None:
         with suppress(TimeoutError):
-            async with asyncio.timeout(seconds):
+            async with time_limit(seconds):
                 await self._news.wait()
 
     async def _ask_to_leave(self, coordinator: Coordinator) -> bool:

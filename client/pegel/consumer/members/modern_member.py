@@ -26,6 +26,7 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
     Assignment,
     ConsumerGroupHeartbeatResponse,
 )
+from pegel.runtime.timeouts import time_limit
 
 _log = logging.getLogger("pegel.consumer")
 _TAKEOVER_SESSIONS = 1.5  # sessions, for another consumer with the same instance id to end
@@ -95,7 +96,7 @@ class ModernMember:
             return False
         self._heartbeats.hasten()
         with suppress(TimeoutError):
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 while self.identity.generation == who.generation:
                     self._heard.clear()
                     await self._heard.wait()
@@ -129,7 +130,7 @@ class ModernMember:
         if len(found) < len(step.topic_ids):
             self._heard.clear()
             with suppress(TimeoutError):
-                async with asyncio.timeout(_LOOK_AGAIN):
+                async with time_limit(_LOOK_AGAIN):
                     await self._heard.wait()
 
     # -- leaving
@@ -139,7 +140,7 @@ class ModernMember:
 
     async def leave(self, timeout: float) -> None:
         self._heartbeats.leave()
-        async with asyncio.timeout(timeout):
+        async with time_limit(timeout):
             await self._left.wait()
         if not self._heartbeats.has_left:
             raise ClosedError("no coordinator confirmed the request to leave")

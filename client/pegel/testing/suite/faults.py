@@ -19,6 +19,7 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
 from pegel.runtime.plurals import counted, span
+from pegel.runtime.timeouts import time_limit
 from pegel.testing.suite import real_time
 from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.control import Request
@@ -339,7 +340,7 @@ class Faults:
 
     def _wait_for(self, find: Callable[[AsyncClient], Coroutine[Any, Any, int]]) -> int:
         async def look() -> int:
-            async with asyncio.timeout(_LEADER_TIMEOUT):
+            async with time_limit(_LEADER_TIMEOUT):
                 while True:
                     found = await find(self.session.client)
                     if found >= 0:

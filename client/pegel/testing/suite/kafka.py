@@ -15,6 +15,7 @@ from typing import Any, TypeVar
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import span
+from pegel.runtime.timeouts import time_limit
 from pegel.testing.suite import real_time
 from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.faults import Faults
@@ -328,7 +329,7 @@ class Kafka(ClientSettings, Faults):
         before: list[str] = []
         since = real_time.monotonic()
         with suppress(TimeoutError):
-            async with asyncio.timeout(_FINISH_SECONDS):
+            async with time_limit(_FINISH_SECONDS):
                 while real_time.monotonic() - since < _FINISH_STILL_SECONDS:
                     left = [await self._left_to(group) for group in groups]
                     if set(left) <= {"", NO_RECORDS}:

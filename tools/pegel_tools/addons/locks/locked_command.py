@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from pegel.runtime.plurals import counted
 from pegel.runtime.process_family import Guard, ProcessFamily
+from pegel.runtime.timeouts import time_limit
 from pegel_tools.cli.shared.output import echo
 from pegel_tools.cli.shared.signals import ending_signals
 
@@ -147,6 +148,6 @@ async def _end_the_rest(family: ProcessFamily, lock: Ownership) -> None:
     """The command was interrupted, and its steps must not go on beside those of the next owner."""
     family.send(signal.SIGTERM)
     with suppress(TimeoutError):
-        async with asyncio.timeout(_TO_FOLLOW):
+        async with time_limit(_TO_FOLLOW):
             while family.members() and not lock.lost.is_set():  # noqa: ASYNC110 (not our children)
                 await asyncio.sleep(_LOOK_AGAIN)

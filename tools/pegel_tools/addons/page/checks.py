@@ -20,6 +20,7 @@ from pegel.errors import (
 )
 from pegel.runtime import Clock
 from pegel.runtime.steps import Steps
+from pegel.runtime.timeouts import time_limit
 from pegel.runtime.turns import after_pause
 from pegel_tools.addons.page.poller import ClusterPoller
 from pegel_tools.health.collector import READINGS, Collector, Patience, Reading, Subject
@@ -181,7 +182,7 @@ class Checks:
             self._settings_changed.clear()
             wait = _SETTINGS_INTERVAL if await self._read_settings(client) else INTERVAL
             with suppress(TimeoutError):
-                async with asyncio.timeout(wait):
+                async with time_limit(wait):
                     await self._settings_changed.wait()
 
     async def _read_settings(self, client: AsyncClient) -> bool:

@@ -22,7 +22,7 @@ from pegel.errors import PegelError, UnsupportedFeatureError
 from pegel.metrics.http_types import Page
 from pegel.metrics.site import Reader
 from pegel.runtime import Clock
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.timeouts import end_tasks, time_limit
 from pegel_tools.addons.page.checks import Checks
 from pegel_tools.addons.page.event_summaries import EventSummary, tell
 from pegel_tools.addons.page.poller import ClusterPoller
@@ -237,7 +237,7 @@ class Live:
                         refresh_at = 0.0
                     look_at = now() + self._pause(look.view)
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(look_at - now()):
+                    async with time_limit(look_at - now()):
                         await self._wake.wait()
         except Exception:
             _log.exception("the live page has stopped updating")

@@ -11,6 +11,7 @@ from pegel.client import AsyncClient
 from pegel.errors import PegelError
 from pegel.metrics.access import Access
 from pegel.metrics.site import SiteRequest
+from pegel.runtime.timeouts import time_limit
 
 _KEPT_SECONDS = 30.0
 # Short, since nobody waits for the results of records in flight any more, and the node wants to
@@ -76,5 +77,5 @@ class SharedClient:
         client, self._client = self._client, None
         if client is not None:
             with suppress(PegelError, TimeoutError):
-                async with asyncio.timeout(_CLOSE_SECONDS):
+                async with time_limit(_CLOSE_SECONDS):
                     await client.close()

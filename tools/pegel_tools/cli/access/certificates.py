@@ -11,6 +11,7 @@ import click
 
 from pegel.runtime.parsing.addresses import parse_address, write_address
 from pegel.runtime.plurals import counted
+from pegel.runtime.timeouts import time_limit
 from pegel_tools.cli.shared.options import chosen_tls, cluster_options, connect, json_option
 from pegel_tools.cli.shared.output import echo, highlight, print_json, print_table
 
@@ -143,7 +144,7 @@ async def _look(host: str, port: int, trusted: list[bytes], timeout: float) -> _
     from pegel.security.x509 import first_to_expire, read_der
 
     try:
-        async with asyncio.timeout(timeout):
+        async with time_limit(timeout):
             chain = await shown_chain(RealNetwork(), host, port)
         return _Shown(read_der(chain[0]), first_to_expire(chain, trusted))
     except TimeoutError:

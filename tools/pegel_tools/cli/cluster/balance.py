@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import click
 
 from pegel.runtime.plurals import counted, span
+from pegel.runtime.timeouts import time_limit
 from pegel_tools.cli.cluster.move_progress import apply, pace_text
 from pegel_tools.cli.shared.options import cluster_options, connect, explain, fail, json_option, run
 from pegel_tools.cli.shared.output import (
@@ -500,7 +501,7 @@ async def remove(node: int, bootstrap: str, timeout: float) -> None:
 async def until_forgotten(client: AsyncClient, node: int, timeout: float) -> None:
     """Wait until the brokers know that the node is gone, so that nobody is told of it any more."""
     with suppress(TimeoutError):  # then they learn of it later
-        async with asyncio.timeout(timeout):
+        async with time_limit(timeout):
             while True:
                 brokers = (await client.admin.describe_cluster(timeout=timeout)).brokers
                 if all(broker.node_id != node for broker in brokers):

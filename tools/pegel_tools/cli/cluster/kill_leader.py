@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import click
 
 from pegel.runtime.plurals import no_partition
+from pegel.runtime.timeouts import time_limit
 from pegel_tools.cli.shared.options import cluster_options, connect
 from pegel_tools.cli.shared.output import echo
 from pegel_tools.cli.shared.value_types import Directory
@@ -75,7 +76,7 @@ async def kill_leader(
         echo(f"killed broker {leader}, the leader of {name}")
         echo(f"start it again with: {here.start(leader)}")
         try:
-            async with asyncio.timeout(timeout):
+            async with time_limit(timeout):
                 while (now := await _leader(client, topic, partition, timeout)) in {-1, leader}:  # noqa: ASYNC110
                     await asyncio.sleep(_POLL_SECONDS)
         except (TimeoutError, PegelError):

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from pegel.runtime.timeouts import time_limit
 from pegel_tools.cli.cluster.balance import (
     concurrent_option,
     limit_option,
@@ -156,7 +157,7 @@ async def _check_listening(controller: str) -> None:
 
     _, host, port = parse_controller(controller)
     try:
-        async with asyncio.timeout(_CONNECT_TIMEOUT):
+        async with time_limit(_CONNECT_TIMEOUT):
             transport, _ = await RealNetwork().connect(asyncio.Protocol, host, port)
     except OSError as error:
         why = "no response" if isinstance(error, TimeoutError) else in_words(error)

@@ -15,6 +15,7 @@ from pegel.protocol.messages.state_transaction import (
 )
 from pegel.protocol.pre_encoded import EncodedList
 from pegel.protocol.schema import Message
+from pegel.runtime.timeouts import time_limit
 from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.handlers.state_messages import (
     LIMITS,
@@ -90,7 +91,7 @@ def is_large(state: SharedState, asked: ChangeStateRequest) -> bool:
 async def large_turn(access: StateAccess) -> LargeReadPacing:
     """Wait until a large read may be done; returns what to charge it to. Raises StateError."""
     try:
-        async with asyncio.timeout(LARGE_WAIT):
+        async with time_limit(LARGE_WAIT):
             await access.large_reads.turn()
     except TimeoutError:
         text = "This broker is busy with other large reads. Try again, or watch the keys instead."

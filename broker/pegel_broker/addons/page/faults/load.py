@@ -18,7 +18,7 @@ from pegel.errors import PegelError
 from pegel.producer.producer import Producer
 from pegel.runtime import Clock
 from pegel.runtime.parsing.ack_modes import parse_acks
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.timeouts import end_tasks, time_limit
 from pegel.types import TopicPartition
 
 TOPIC = "try-it"
@@ -119,15 +119,17 @@ class ProbeLoad:
         found = bytearray(len(acknowledged))
         client = self._connected()
         ends = await client.admin.list_offsets({_PARTITION: LATEST}, timeout=_TIMEOUT)
-        async with client.consumer(partitions=[_PARTITION], offset_reset="earliest") as consumer:
-            async with asyncio.timeout(4 * _TIMEOUT):
-                while await consumer.position(_PARTITION) < ends[_PARTITION].offset:
-                    batch = await consumer.next_batch(timeout=1.0)
-                    if batch is not None:
-                        for value in batch.values:
-                            name, _, number = (value or b"").partition(b"-")
-                            if name == run and int(number) < len(found):
-                                found[int(number)] = 1
+        async with (
+            client.consumer(partitions=[_PARTITION], offset_reset="earliest") as consumer,
+            time_limit(4 * _TIMEOUT),
+        ):
+            while await consumer.position(_PARTITION) < ends[_PARTITION].offset:
+                batch = await consumer.next_batch(timeout=1.0)
+                if batch is not None:
+                    for value in batch.values:
+                        name, _, number = (value or b"").partition(b"-")
+                        if name == run and int(number) < len(found):
+                            found[int(number)] = 1
         marks, there = int.from_bytes(acknowledged), int.from_bytes(found)
         return LoadCounts(
             acknowledged=marks.bit_count(),
@@ -182,5 +184,5 @@ class ProbeLoad:
 
 
 async def _within(work: Awaitable[None]) -> None:
-    async with asyncio.timeout(_TIMEOUT):
+    async with time_limit(_TIMEOUT):
         await work

@@ -22,6 +22,7 @@ from pegel.addons.queues.calls.threads import Threads
 from pegel.addons.queues.dead_letters import describe_error
 from pegel.addons.queues.job import Job
 from pegel.errors import PegelError
+from pegel.runtime.timeouts import time_limit
 
 # Seconds for an idle child to run its exit handlers when the worker stops.
 _EXIT = 5.0
@@ -70,7 +71,7 @@ class Processes:
         child = await self._idle_child()  # the timeout does not include its start
         result: Result | None = None
         try:
-            async with asyncio.timeout(self._timeout):
+            async with time_limit(self._timeout):
                 result = await child.ask(job)
         except TimeoutError:
             return timed_out(self._timeout)

@@ -16,6 +16,7 @@ from pegel.admin.types import ConfigSource
 from pegel.client import AsyncClient
 from pegel.errors import GroupNotEmptyError, GroupNotFoundError
 from pegel.protocol.api_keys import ApiKey
+from pegel.runtime.timeouts import time_limit
 from pegel.testing.suite.messages.clients import Clients, Member
 from pegel.testing.suite.messages.names import Names
 from pegel.testing.suite.messages.origins import Origins
@@ -118,7 +119,7 @@ class Groups:
             members = [one for one in self._clients.members if one.group in groups]
             await self._expel(members)
             with suppress(TimeoutError):  # A consumer joins only while it is being polled.
-                async with asyncio.timeout(_REJOIN_SECONDS):
+                async with time_limit(_REJOIN_SECONDS):
                     while any(one.is_expelled for one in members):  # noqa: ASYNC110
                         await asyncio.sleep(_INTERVAL)
             yield

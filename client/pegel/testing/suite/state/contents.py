@@ -20,6 +20,7 @@ from pegel.errors import (
     TopicNotFoundError,
     UnsupportedVersionError,
 )
+from pegel.runtime.timeouts import time_limit
 from pegel.testing.suite.messages.events import Acquire, Log, Place, Read, Write
 from pegel.testing.suite.messages.names import Names
 from pegel.testing.suite.state.leaders import newest_epochs
@@ -61,7 +62,7 @@ async def transactions_ended(client: AsyncClient, names: Names) -> None:
         RequestTimeoutError: the coordinators do not confirm that.
     """
     with suppress(TimeoutError):
-        async with asyncio.timeout(_ENDING_SECONDS):
+        async with time_limit(_ENDING_SECONDS):
             while True:
                 with suppress(PegelError):
                     if not await own_transactions(client, names, ["PrepareCommit", "PrepareAbort"]):
@@ -134,7 +135,7 @@ async def replicated(
     """Wait until consumers can read everything that was acknowledged, or until a timeout."""
     behind = {place: end for place, end in acknowledged.items() if place in places}
     with suppress(TimeoutError):
-        async with asyncio.timeout(_REPLICATION_SECONDS):
+        async with time_limit(_REPLICATION_SECONDS):
             while behind:
                 ends = await client.admin.list_offsets(dict.fromkeys(behind, -1))
                 behind = {place: end for place, end in behind.items() if ends[place].offset < end}

@@ -22,6 +22,7 @@ from pegel.protocol.messages.metadata import (
     MetadataResponse,
 )
 from pegel.runtime.plurals import no_partition
+from pegel.runtime.timeouts import time_limit
 from pegel.testing.suite import real_time
 from pegel.types import TopicPartition
 
@@ -49,7 +50,7 @@ async def newest_epochs(
     )
 
     async def question(broker: Endpoint) -> tuple[MetadataResponse, int]:
-        async with asyncio.timeout(_TIMEOUT):
+        async with time_limit(_TIMEOUT):
             if pool.is_failing(broker):  # the connection pool would wait before trying again
                 _, writer = await asyncio.open_connection(broker.host, broker.port)
                 writer.close()

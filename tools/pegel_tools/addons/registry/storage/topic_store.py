@@ -31,6 +31,7 @@ from pegel import (
     RecordTooLargeError,
     UnsupportedVersionError,
 )
+from pegel.runtime.timeouts import time_limit
 from pegel_tools.addons.registry.core.decisions import Decision
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
 from pegel_tools.addons.registry.core.records import NOOP, encode
@@ -96,7 +97,7 @@ class TopicStore:
 
     async def catch_up(self) -> bool:
         try:
-            async with asyncio.timeout(CATCH_UP_TIMEOUT):
+            async with time_limit(CATCH_UP_TIMEOUT):
                 await self._reader.read_to_end()
         except (PegelError, TimeoutError) as error:
             if self.is_current:
@@ -115,7 +116,7 @@ class TopicStore:
         if is_caught_up and not (decision := decide(self.state)).changes:
             return decision.result
         try:
-            async with asyncio.timeout(WRITE_TIMEOUT), self._turn:
+            async with time_limit(WRITE_TIMEOUT), self._turn:
                 if is_caught_up and not (decision := decide(self.state)).changes:
                     return decision.result  # a request before it in the queue has done the same
                 return await self._write(decide)
@@ -131,7 +132,7 @@ class TopicStore:
         backoff = _BACKOFF
         while True:
             try:
-                async with asyncio.timeout(_ATTEMPT_TIMEOUT):
+                async with time_limit(_ATTEMPT_TIMEOUT):
                     producer = await self._begin()
                     if sent is not None and self._reader.has_seen_watched:
                         await producer.commit_transaction()
