@@ -10,7 +10,9 @@ from xml.etree import ElementTree
 # A test's parameters begin with the system, and may contain the flavour of the client.
 _SYSTEM = re.compile(r"^(kafka|pegel)-?")
 _FLAVOUR = re.compile(r"^(asyncio|sync)(-|$)|-(asyncio|sync)$")
-_REFUSED = re.compile(r".*(?: too old for | does not know | are older than | only Pegel's ).*")
+_REFUSED = re.compile(
+    r".*(?: too old for | does not know | are older than | only Pegel's | have no features).*"
+)
 _BEFORE_WORDS = re.compile(r"^(?:E +)?(?:\w+Error: )?(?:[\w.]+Error: |pegel: )?")
 _ADDRESS = re.compile(r"127\.0\.0\.1:\d+")
 _OWN_NAME = re.compile(r"\b[a-z]+-[0-9a-f]{8,12}\b")

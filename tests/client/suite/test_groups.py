@@ -17,9 +17,10 @@ from pegel import (
     CommittedOffset,
     GroupError,
     GroupNotEmptyError,
+    PegelError,
     TopicPartition,
-    UnsupportedVersionError,
 )
+from pegel.protocol.errors import ErrorCode
 from tests.client.suite.conftest import System
 from tests.client.suite.flavours import connect
 
@@ -110,7 +111,9 @@ def test_members_change_their_protocol_one_by_one_and_back(
     try:
         with client.consumer(new_topic(), group=f"{group}-new", group_protocol="consumer") as one:
             one.wait_for_assignment(WAIT)
-    except UnsupportedVersionError:
+    except PegelError as error:  # Kafka 3.9 knows the request, but refuses it.
+        if error.code != ErrorCode.UNSUPPORTED_VERSION:
+            raise
         pytest.skip("this system has only the classic protocol")
     topic = new_topic(4)
     sent = 0
