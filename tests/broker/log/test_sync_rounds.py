@@ -6,7 +6,8 @@ import errno
 import pytest
 
 from dev.support.logs import NOW, TOPIC_ID, Harness, batch, config, drain, settle
-from dev.support.memory_disk import MemoryDisk
+from dev.support.memory_disk import FLUSHES, MemoryDisk
+from dev.support.waiting import until
 from pegel.runtime.disk import SyncError
 from pegel.runtime.sync_threads import SYNCS_AT_ONCE
 from pegel_broker.log.directory import checkpointing, log_directory
@@ -103,9 +104,17 @@ async def test_the_parent_directory_is_synced_once_for_all_new_logs():
     await drain()
     calls = []
     harness.disk.fault = lambda *call: calls.append(call)
-    await append_to_each(logs)
-    await append_to_each(logs)
-    assert calls.count(("sync_directory", "/data")) == 1
+    for _ in range(2):
+        await append_to_each(logs)
+        assert calls.count(("sync_directory", "/data")) == 1
+
+
+async def test_a_further_append_to_a_segment_syncs_nothing_else():
+    harness, _, synced, _ = await two_logs()
+    calls = []
+    harness.disk.fault = lambda *call: calls.append(call)
+    await append_to_each([synced])
+    assert [path for call, path in calls if call in FLUSHES] == [synced.segments[-1].path()]
 
 
 async def test_a_sync_delays_only_its_own_log():
@@ -232,6 +241,40 @@ async def test_work_on_one_log_does_not_overtake_an_earlier_failure():
     await manager.close()
     assert order == ["b1", "b2", "a1", "a2", "plain", "c1"]
     assert (await harness.manager()).was_clean
+
+
+async def test_only_work_that_makes_room_overtakes_work_that_waits_for_room():
+    _, manager, _, _ = await two_logs()
+    directory, order, is_full = manager.directories[0], [], [True]
+
+    def work(name):
+        if name == "first" and is_full:
+            raise OSError(errno.ENOSPC, "no space")
+        yield []
+        order.append(name)
+
+    directory.run_phases("a", lambda: work("first"))
+    await drain()
+    directory.run_phases("b", lambda: work("room"), makes_room=True)
+    directory.run_phases("a", lambda: work("second"))
+    await until(lambda: order)
+    assert order == ["room"]
+    is_full.clear()
+    await manager.close()
+    assert order == ["room", "first", "second"]
+
+
+def test_syncs_that_take_each_others_file_descriptors_all_succeed():
+    class OneDescriptorLeft(MemoryDisk):
+        def sync_together(self, syncs):
+            refused = [OSError(errno.EMFILE, "too many files") for _ in syncs[1:]]
+            return [*super().sync_together(syncs[:1]), *refused]
+
+    disk = OneDescriptorLeft()
+    disk.make_directories("/d")
+    run_all(disk, [replace_file(disk, f"/d/{name}", b"new") for name in "abc"])
+    disk.crash()
+    assert [disk.read_file(f"/d/{name}") for name in "abc"] == [b"new"] * 3
 
 
 @pytest.mark.parametrize("logs", [[["/a", "/b"]], [["/a"], ["/b"]]])

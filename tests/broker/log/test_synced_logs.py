@@ -11,7 +11,7 @@ from pegel.runtime.disk import SyncError
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE, SYNCED_LOGS_FILE
 from pegel_broker.log.directory import synced_logs
 from pegel_broker.log.directory.append_syncs import QUEUES
-from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.errors import CorruptLogError, LogDirectoryError
 
 SYNCED = config(flush_messages=1)
 SEGMENT = f"{PATH}/t-0/{0:020}.log"
@@ -234,6 +234,59 @@ async def test_after_a_failed_sync_there_is_no_proof_until_the_host_has_restarte
     host.log.set_in_sync(True)
     await drain()
     assert await host.has_proof_after_cut()
+
+
+@promptly
+async def test_a_failed_write_does_not_cost_the_proof():
+    host = await with_a_record()
+
+    def fail(call, _path):
+        if call == "append":
+            raise OSError(errno.EIO, "Input/output error")
+
+    host.disk.fault = fail
+    await host.write()
+    assert host.log.offline is not None
+    host.kill()
+    host.disk.fault = None
+    await host.start()
+    assert await host.has_proof_after_cut()
+
+
+@promptly
+async def test_a_sync_that_fails_during_the_start_ends_the_proof_too():
+    host = await with_a_record()
+    host.kill()
+
+    def fail(call, path):
+        if (call, path) == ("sync", SEGMENT):
+            raise SyncError(errno.EIO, "Input/output error")
+
+    host.disk.files[SEGMENT].data += batch(base_offset=1)[:30]  # The start has to cut this off.
+    host.disk.fault = fail
+    with pytest.raises(LogDirectoryError):
+        await host.start()
+    host.kill()
+    host.disk.fault = None
+    await host.start()
+    await host.write()
+    assert not await host.has_proof_after_cut()
+
+
+@promptly
+async def test_changes_during_a_write_of_the_list_share_the_next_write():
+    host = await Host().start()
+    logs = [host.logs.create("u", number, TOPIC_ID, SYNCED) for number in range(5)]
+    await drain()
+    calls = []
+    host.disk.fault = lambda *call: calls.append(call)
+    host.queues.hold("log-background")
+    for log in logs:
+        log.set_in_sync(True)
+        await drain()
+    host.queues.release("log-background")
+    await drain()
+    assert calls.count(("write_file", f"{PATH}/{SYNCED_LOGS_FILE}")) == 2
 
 
 @promptly
