@@ -159,6 +159,40 @@ async def test_indexes_are_truncated_with_their_segment() -> None:
     assert found.offset == 149
 
 
+@pytest.mark.parametrize("suffix", [".index", ".timeindex"])
+async def test_index_entries_of_truncated_records_do_not_return_after_a_power_failure(
+    suffix: str,
+) -> None:
+    """They would be applied to the records that get the same offsets."""
+    harness = Harness()
+    log = await _log(harness, index_interval_bytes=0)
+    log.high_watermark = 0
+    log.roll(NOW)
+    await drain()
+    path = log.segments[0].path(suffix)
+    before = harness.disk.read_file(path)
+    await log.truncate_to(5)
+    harness.lose_power()
+    left = harness.disk.read_file(path)
+    assert before.startswith(left)
+    assert 0 < len(left) <= len(before) / 2
+
+
+async def test_a_log_that_ends_within_deleted_records_takes_records_without_timestamps() -> None:
+    """The age of their segment counts from the truncation."""
+    harness = Harness()
+    log = await _log(harness, 0, segment_ms=1000)
+    log.append_as_leader(batch(10), 0, NOW)
+    await settle(log)
+    log.high_watermark = 10
+    log.delete_records_before(5)
+    harness.clock.now_ms = cut_ms = NOW + 5000
+    await log.truncate_to(7)
+    for age_ms in 0, 500, 1500:
+        log.append_as_leader(batch(timestamp=-1), 0, cut_ms + age_ms)
+    assert [segment.base_offset for segment in log.segments] == [5, 7]
+
+
 async def test_a_log_that_ends_within_deleted_records_can_be_reopened() -> None:
     harness = Harness()
     manager = await harness.manager()
@@ -289,6 +323,25 @@ async def test_truncations_in_the_same_iteration_share_one_write(
     assert len(writes) == len(set(writes)) > 0
 
 
+async def test_a_truncation_that_begins_during_the_checkpoints_of_another_ends_too() -> None:
+    harness = Harness()
+    manager = await harness.manager(config(flush_messages=1))
+    logs = [manager.create("t", number, TOPIC_ID) for number in range(2)]
+    for log in logs * 2:
+        log.append_as_leader(batch(), 0, NOW)
+        await settle(log)
+    await drain()
+    harness.queues.hold("log-background")
+    cuts = []
+    for log in logs:
+        cuts.append(log.truncate_to(1))
+        await drain()
+    harness.queues.release("log-background")
+    await drain()
+    assert [cut.done() for cut in cuts] == [True, True]
+    assert [log.log_end_offset for log in logs] == [1, 1]
+
+
 async def test_deleted_records_stay_deleted_though_a_crash_leaves_their_files() -> None:
     harness = Harness()
     log = await _log(harness, segment_bytes=300)
@@ -301,6 +354,34 @@ async def test_deleted_records_stay_deleted_though_a_crash_leaves_their_files() 
     harness.kill()
     _, log = await reopen(harness.disk)
     assert (log.offline, log.log_start_offset, log.log_end_offset) == (None, start, 10)
+
+
+@pytest.mark.parametrize("start", [4, 10])
+async def test_a_power_failure_during_the_removal_of_a_segment_is_no_damage(start: int) -> None:
+    """A power failure may keep the removal of a file, and lose earlier changes to its folder."""
+    harness = Harness()
+    log = await _log(harness, segment_bytes=300)
+    await log.flush()
+    log.checkpoints.write_checkpoints()
+    await drain()
+    oldest = log.segments[0].path()
+
+    def lose_power_at_the_removal(*call: str) -> None:
+        if call == ("remove", oldest):
+            harness.lose_power()
+            harness.disk.remove(oldest)
+            disks.append(harness.disk.copy())
+
+    disks = []
+    harness.disk.fault = lose_power_at_the_removal
+    harness.queues.hold("log-write")  # The leader epochs get ahead, with their sync of the folder.
+    log.delete_records_before(start)
+    await drain()
+    harness.queues.release("log-write")
+    await drain()
+    _, log = await reopen(*disks, page_cache_lost=True)
+    assert (log.offline, log.log_end_offset) == (None, 10)
+    assert 0 < log.log_start_offset <= start
 
 
 async def test_a_truncation_waits_until_the_files_of_deleted_records_are_gone() -> None:
