@@ -93,6 +93,15 @@ async def test_a_read_neither_changes_nor_skips_records(
             assert await read_all(log, start) == original, at
 
 
+async def test_a_read_that_continues_another_refuses_a_lowered_offset() -> None:
+    h = Harness()
+    _, log = await _stored(h)
+    first = await read(log, 0, max_bytes=1)
+    h.disk.files[log.segments[0].path()].data[first.size + 7] -= 1
+    with pytest.raises(CorruptLogError, match=f"at byte {first.size}: base offset 1 after 1"):
+        await read(log, first.next_offset, max_bytes=1)
+
+
 @pytest.mark.parametrize("piece", [1_000, 40_100])
 async def test_a_large_response_with_damage_is_not_completed(piece: int) -> None:
     h = Harness()

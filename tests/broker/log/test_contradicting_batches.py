@@ -7,9 +7,13 @@ import struct
 import pytest
 
 from dev.support.logs import NOW, TOPIC_ID, Harness, config, drain, read, settle
+from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel.protocol.record_batch.retain import retain_records
 from pegel_broker.log import CorruptLogError, ReadResult
+from pegel_broker.log.leader_epochs import LeaderEpochs
 from pegel_broker.log.log_check import LogCheck
+from pegel_broker.log.segments.batch_check import BatchCheck
 from pegel_broker.log.segments.recovery import scan_batches
 
 OFFSETS = range(0, 200, 10)
@@ -65,7 +69,7 @@ async def test_an_offset_that_is_raised_beyond_the_limit_is_no_gap():
 async def test_a_lookup_by_time_does_not_return_the_raised_offset():
     log = await _log_with(30, 158)
     assert (await log.offset_for_timestamp(NOW + 20)).offset == 20
-    with pytest.raises(CorruptLogError):
+    with pytest.raises(CorruptLogError, match=f"at byte {3 * SIZE}:"):
         await log.offset_for_timestamp(NOW + 30)
 
 
@@ -73,17 +77,37 @@ async def test_a_check_names_the_offsets_of_both():
     log = await _log_with(30, 158)
     assert not await LogCheck(log, lambda *_: drain(0)).run()
     assert f"at byte {3 * SIZE}:" in log.finding
-    assert "offsets 22 to" in log.finding
+    assert f"offsets 22 to {log.log_end_offset - 1})" in log.finding
 
 
-def _assert_recovers(offsets, kept):
-    data, runs = b"".join(map(_batch, offsets)), []
+def test_a_check_in_small_pieces_names_the_same_offsets():
+    data = b"".join(map(_batch, (0, 10, 158, 30)))
+    epochs = LeaderEpochs([(0, 0)])
+    check = BatchCheck("file", range(len(data)), range(200), epochs, gaps=True, log_start_offset=0)
+    for at in range(0, 3 * SIZE, SIZE):
+        check.feed(data[at : at + SIZE])
+    with pytest.raises(CorruptLogError) as caught:
+        check.feed(data[3 * SIZE :])
+    assert caught.value.offsets == (12, 199)
+
+
+def _assert_recovers(batches, kept):
+    data, runs = b"".join(batches), []
     end = scan_batches(lambda at, n: data[at : at + n], len(data), 0, 0, runs.append, gaps=True)
-    assert (end.position, end.next_offset, runs[-1].end) == (kept * SIZE, kept * 2, kept * SIZE)
+    assert (end.position, end.next_offset) == (kept * SIZE, kept * 2)
+    assert sum(run.end - run.start for run in runs) == kept * SIZE
     assert end.problem
 
 
 def test_recovery_doubts_only_a_batch_after_a_gap():
     """A torn write may have zeros for its offset, which says nothing against the batch before."""
-    _assert_recovers((0, 2, 132, 6), kept=2)
-    _assert_recovers((0, 2, 4, 0), kept=3)
+    for count in 1, 2, 3:
+        intact = [_batch(2 * number) for number in range(count)]
+        _assert_recovers([*intact[:-1], _batch(132), _batch(2 * count)], kept=count - 1)
+        _assert_recovers([*intact, _batch(0)], kept=count)
+
+
+def test_a_last_batch_without_records_also_shows_a_raised_offset():
+    last = _batch(4)
+    emptied = retain_records(last, 0, read_header(last), lambda *_: False, keep_empty=True)
+    _assert_recovers([_batch(0), _batch(132), emptied], kept=1)

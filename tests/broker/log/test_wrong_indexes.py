@@ -90,6 +90,22 @@ async def test_lookups_are_right_and_a_check_rebuilds_the_index(
         assert (log.finding, h.disk.read_file(path)) == (None, original), content
 
 
+@pytest.mark.parametrize("epochs", [(0, 0, 0), (0, 1, 2)], ids=["one epoch", "three epochs"])
+async def test_a_time_entry_must_name_the_first_batch_with_its_timestamp(epochs) -> None:
+    h = Harness()
+    manager = await h.manager(config(SETTINGS))
+    log = manager.create("t", 0, TOPIC_ID)
+    for epoch in epochs:
+        log.append_as_leader(encode_batch([b"v"], timestamps=NOW), epoch, NOW)
+    log.roll(NOW)
+    await manager.close()
+    h.disk.write_file(_index(".timeindex"), TIME_ENTRY.pack(NOW, 1))
+    h, manager, log = await _opened(h.disk)
+    assert await LogCheck(log, at_full_speed).run()
+    await manager.close()
+    assert h.disk.read_file(_index(".timeindex")) == TIME_ENTRY.pack(NOW, 0)
+
+
 @pytest.mark.parametrize("hours", [IN_ORDER, OUT_OF_ORDER])
 @pytest.mark.parametrize("base", [0, PER_SEGMENT], ids=["closed", "active"])
 async def test_retention_takes_the_age_of_a_segment_from_its_batches(hours, base: int) -> None:
