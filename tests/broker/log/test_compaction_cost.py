@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -335,7 +336,10 @@ def test_the_table_agrees_with_a_dict_until_it_is_full(
 def test_a_table_takes_more_keys_than_it_hands_to_the_kernel_at_once() -> None:
     keys = [b"%d" % (number % 2_500) for number in range(3_000)]
     table = KeyTable(1 << 16, len(keys), base_offset=0)
-    table.put_all(keys, list(range(3_000)))
+    with patch.object(key_table, "put_keys", wraps=key_table.put_keys) as put_keys:
+        table.put_all(keys, list(range(3_000)))
+    handed = [len(call.args[2]) for call in put_keys.call_args_list]
+    assert max(handed) < sum(handed) == len(keys)
     assert len(table) == 2_500
     assert table.are_latest(keys, list(range(3_000))) == b"\0" * 500 + b"\1" * 2_500
 

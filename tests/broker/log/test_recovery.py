@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import struct
+
 import pytest
 
 from dev.support.logs import (
@@ -19,8 +21,10 @@ from dev.support.logs import (
 from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import iter_batches
+from pegel.runtime.checksum import crc32c
 from pegel_broker.log import LogError, PartitionLog
 from pegel_broker.log.checkpoint_files import CLEAN_SHUTDOWN_FILE, encode_clean_shutdown
+from pegel_broker.log.producers.snapshot_part import ENTRY
 
 SEGMENT = f"{PATH}/t-0/{0:020d}.log"
 
@@ -428,3 +432,17 @@ async def test_checkpoints_of_a_deleted_log_do_not_apply_to_a_new_one() -> None:
         again.checkpoints.write_checkpoints()
         await drain()
     await manager.close()
+
+
+async def test_retries_are_recognized_though_a_snapshot_has_only_the_last_batch() -> None:
+    """Kafka writes such snapshots."""
+    harness, _ = await _written()
+    manager, _ = await reopen(harness.disk)
+    await manager.close()
+    path = f"{PATH}/t-0/{12:020d}.snapshot"
+    entries = struct.pack(">i", 1) + harness.disk.read_file(path)[-ENTRY.size :]
+    harness.disk.write_file(path, struct.pack(">hI", 1, crc32c(entries)) + entries)
+    _, log = await reopen(harness.disk)
+    for sequence in range(2, 12, 2):
+        retry = log.append_as_leader(batch(2, producer=(7, 0, sequence)), 1, NOW)
+        assert (retry.duplicate, retry.first_offset) == (True, sequence)
