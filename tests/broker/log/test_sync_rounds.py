@@ -13,6 +13,7 @@ from pegel.runtime.sync_threads import SYNCS_AT_ONCE
 from pegel_broker.log.directory import checkpointing, log_directory
 from pegel_broker.log.directory.append_syncs import QUEUES
 from pegel_broker.log.phases import DirectoryEntries, replace_file, run_all
+from pegel_broker.log.segments.index_files import save_tail
 
 SYNCED = config(flush_messages=1)
 
@@ -115,6 +116,15 @@ async def test_a_further_append_to_a_segment_syncs_nothing_else():
     harness.disk.fault = lambda *call: calls.append(call)
     await append_to_each([synced])
     assert [path for call, path in calls if call in FLUSHES] == [synced.segments[-1].path()]
+
+
+async def test_the_id_of_a_new_log_is_written_only_once():
+    harness = Harness()
+    manager = await harness.manager()
+    calls = []
+    harness.disk.fault = lambda *call: calls.append(call)
+    await append_to_each([manager.create("t", 0, TOPIC_ID)])
+    assert sum(call == "append" and "partition.metadata" in path for call, path in calls) == 1
 
 
 async def test_a_sync_delays_only_its_own_log():
@@ -221,6 +231,24 @@ async def test_a_stop_reports_its_progress():
     assert {f"syncing its logs: {number} files are done" for number in range(2, 7)} <= reports
 
 
+async def test_the_syncs_of_queued_work_count_as_progress_of_a_stop():
+    harness, manager, _, _ = await two_logs()
+    reports = []
+
+    def work():
+        for _ in range(3):
+            yield [DirectoryEntries("/data")]
+            reports.append(manager.closing)
+
+    harness.queues.hold("log-background")
+    manager.directories[0].run_phases("other", work)
+    closing = asyncio.create_task(manager.close())
+    await drain()
+    harness.queues.release("log-background")
+    await closing
+    assert len(set(reports)) == 3
+
+
 async def test_work_on_one_log_does_not_overtake_an_earlier_failure():
     harness, manager, _, _ = await two_logs()
     directory, order, is_full = manager.directories[0], [], [True]
@@ -289,6 +317,20 @@ def test_a_shortage_does_not_hide_a_failed_sync(logs):
     disk.fault = fault
     with pytest.raises(SyncError):
         run_all(disk, map(sync, logs))
+
+
+@pytest.mark.parametrize(
+    ("old", "saved", "data"),
+    [(None, 0, b"new"), (b"old", 0, b""), (b"old", 1, b""), (b"old", 3, b"new")],
+)
+def test_a_saved_index_survives_a_power_failure(old, saved, data):
+    disk = MemoryDisk()
+    if old is not None:
+        disk.write_file("/index", old)
+    run_all(disk, [save_tail(disk, "/index", saved, data)])
+    disk.sync_directory("/")
+    disk.crash()
+    assert disk.read_file("/index") == (old or b"")[:saved] + data
 
 
 def test_a_file_whose_sync_fails_keeps_its_content_and_the_others_are_replaced():

@@ -8,7 +8,11 @@ import pytest
 
 from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, drain, settle
 from pegel.runtime.disk import SyncError
-from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE, SYNCED_LOGS_FILE
+from pegel_broker.log.checkpoint_files import (
+    META_PROPERTIES_FILE,
+    SYNC_FAILED_FILE,
+    SYNCED_LOGS_FILE,
+)
 from pegel_broker.log.directory import synced_logs
 from pegel_broker.log.directory.append_syncs import QUEUES
 from pegel_broker.log.errors import CorruptLogError, LogDirectoryError
@@ -76,6 +80,23 @@ async def test_no_batch_is_written_before_the_id_is_durable(case):
         await settle(log)
     assert len(durable_ids) == len(logs)
     assert all(b"topic_id" in durable for durable in durable_ids)
+
+
+@pytest.mark.parametrize("is_torn", [False, True])
+async def test_after_a_restart_only_a_log_without_its_id_waits_for_it(is_torn):
+    host = await with_a_record(settings=config())
+    host.kill()
+    if is_torn:
+        host.disk.write_file(f"{PATH}/t-0/partition.metadata", b"")
+    manager = await host.manager()
+    host.queues.hold("log-background")
+    log = manager.create("t", 0, TOPIC_ID)
+    log.append_as_leader(batch(), 0, NOW)
+    await drain()
+    assert log.stored_offset == (1 if is_torn else 2)
+    host.queues.release("log-background")
+    await drain()
+    assert log.stored_offset == 2
 
 
 @pytest.mark.parametrize("records", [0, 2])
@@ -215,6 +236,18 @@ async def test_the_proof_ends_for_good(event):
 
 
 @promptly
+async def test_a_log_keeps_its_proof_when_another_is_lost():
+    host = await with_a_record()
+    host.logs.create("u", 0, TOPIC_ID, SYNCED).set_in_sync(True)
+    await drain()
+    assert host.logs.get("u", 0).has_lost_nothing
+    host.disk.remove_tree(f"{PATH}/u-0")
+    host.disk.sync_directory(PATH)
+    assert await host.has_proof_after_cut()
+    assert await host.has_proof_after_cut()
+
+
+@promptly
 async def test_after_a_failed_sync_there_is_no_proof_until_the_host_has_restarted():
     host = await with_a_record()
 
@@ -234,6 +267,27 @@ async def test_after_a_failed_sync_there_is_no_proof_until_the_host_has_restarte
     host.log.set_in_sync(True)
     await drain()
     assert await host.has_proof_after_cut()
+
+
+async def test_a_failed_sync_is_noted_while_a_write_waits_for_space():
+    host = await with_a_record()
+
+    def fail(call, _path):
+        if call == "append":
+            raise OSError(errno.ENOSPC, "No space left on device")
+        if call == "sync":
+            raise SyncError(errno.EIO, "Input/output error")
+
+    host.queues.hold(*QUEUES)
+    host.log.append_as_leader(batch(), 0, NOW)
+    await drain()
+    host.disk.fault = fail
+    host.log.append_as_leader(batch(), 0, NOW)
+    await drain()
+    host.queues.release(*QUEUES)
+    await drain()
+    assert host.log.offline is not None
+    assert host.disk.exists(f"{PATH}/{SYNC_FAILED_FILE}")
 
 
 @promptly

@@ -342,6 +342,29 @@ async def test_a_truncation_that_begins_during_the_checkpoints_of_another_ends_t
     assert [log.log_end_offset for log in logs] == [1, 1]
 
 
+async def test_a_truncation_that_is_tried_again_after_a_deletion_touches_no_file() -> None:
+    harness = Harness()
+    manager = await harness.manager()
+    log, other = (manager.create(topic, 0, TOPIC_ID) for topic in "tu")
+    log.append_as_leader(batch(), 0, NOW)
+    await drain()
+
+    def lack_files(*call: str) -> None:
+        if call == ("list_directory", log.folder):
+            raise OSError(errno.EMFILE, "Too many open files")
+
+    harness.disk.fault = lack_files
+    cut = log.truncate_fully_and_start_at(5)
+    await drain()
+    assert not cut.done()
+    await manager.delete("t", 0)
+    await asyncio.gather(cut, return_exceptions=True)
+    harness.disk.fault = None
+    await manager.close()
+    assert other.offline is None
+    assert (await harness.manager()).was_clean
+
+
 async def test_deleted_records_stay_deleted_though_a_crash_leaves_their_files() -> None:
     harness = Harness()
     log = await _log(harness, segment_bytes=300)
