@@ -81,10 +81,17 @@ async def test_the_first_batch_is_complete_even_beyond_the_size_limits() -> None
         assert [size_of(p) for p in found] == [BATCH, 0, 0]
 
 
-async def test_only_the_first_partition_with_data_may_exceed_the_limit() -> None:
+@pytest.mark.parametrize(
+    ("max_bytes", "partition_max_bytes"), [(1, 1), (1 << 20, 1), (BATCH + 1, BATCH)]
+)
+async def test_only_the_first_partition_with_data_may_exceed_the_limit(
+    max_bytes: int, partition_max_bytes: int
+) -> None:
     async with running_node() as node:
         client = await _filled(node, 3)
-        request = fetch_request("t", 5, 2, 2, max_bytes=1, partition_max_bytes=1)
+        request = fetch_request(
+            "t", 5, 2, 2, max_bytes=max_bytes, partition_max_bytes=partition_max_bytes
+        )
         found = await fetch(client, request)
         assert [_offsets(p) for p in found] == [[], [2], []]
 

@@ -1,6 +1,7 @@
 """What a follower appends, truncates or ignores for one response of its leader."""
 
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -13,7 +14,7 @@ from pegel.protocol.record_batch import encode_batch
 from pegel_broker.log.errors import NoRoomError
 from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.follower import copying
-from pegel_broker.replication.follower.fetcher_session import FetcherSession
+from pegel_broker.replication.follower.fetcher_session import FetchedPartition, FetcherSession
 from pegel_broker.replication.partition.partition import Follower, Idle
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.quorum_recovery import EPOCH_STEP
@@ -41,7 +42,7 @@ def diverging(epoch: int, end: int, start: int = 0) -> dict:
 class Following:
     """The log has offsets 0 to 2 of epoch 0, which are committed, and 3 to 5 of epoch 2."""
 
-    def __init__(self, logs, epoch: int, is_throttled: bool) -> None:
+    def __init__(self, logs, epoch: int, is_throttled: bool, **options) -> None:
         self.logs, self.log = logs, logs.create("t", 0, TOPIC_ID)
         self.log.append_as_follower(batches(0, 1, 2, epoch=0), 9)
         self.log.append_as_follower(batches(3, 4, 5), 9)
@@ -59,6 +60,7 @@ class Following:
             on_no_room=self.told.no_room,
             on_resumed=self.told.resumed,
             on_stored=self.told.stored,
+            **options,
         )
         self.timers = []
         self.copier._loop = SimpleNamespace(call_later=lambda *timer: self.timers.append(timer))
@@ -70,10 +72,22 @@ class Following:
         self.partition.asked = (asked, 0, 0, 0, 0)
         self.session.dirty.clear()
         partitions = [PartitionData(partition_index=9)] * after_others + [PartitionData(**fields)]
+        self.take(partitions)
+        return next(turns for turns in range(1, 9) if not self.copier.copy_some())
+
+    def take(self, partitions: list[PartitionData]) -> None:
         self.copier.take(
             SimpleNamespace(responses=[SimpleNamespace(topic_id=TOPIC_ID, partitions=partitions)])
         )
-        return next(turns for turns in range(1, 9) if not self.copier.copy_some())
+
+    def add_partition(self, number: int) -> FetchedPartition:
+        """Follows an empty partition, whose records have been asked for."""
+        core = Mock(partition=number, state=self.replica.core.state, high_watermark=0)
+        log = self.logs.create("t", number, TOPIC_ID)
+        self.copier.add(Mock(topic_id=TOPIC_ID, key=("t", number), core=core, log=log))
+        partition = self.session.partitions[TOPIC_ID.int, number]
+        partition.asked = (0, 0, 0, 0, 0)
+        return partition
 
     def run_timer(self) -> float:
         self.session.dirty.clear()
@@ -86,8 +100,8 @@ class Following:
 
 
 @asynccontextmanager
-async def following(epoch: int = 3, *, is_throttled: bool = False):
-    follower = Following(await Harness().manager(), epoch, is_throttled)
+async def following(epoch: int = 3, *, is_throttled: bool = False, **options):
+    follower = Following(await Harness().manager(), epoch, is_throttled, **options)
     assert not follower.partition.may_fetch
     await settle(follower.log)
     assert (follower.copier.delays_fetch(), follower.copier.has_stored) == (False, False)
@@ -110,6 +124,40 @@ async def test_a_large_response_is_appended_in_turns(is_throttled, monkeypatch):
         assert [call.args for call in follower.told.mock_calls] == [
             (follower.replica,)
         ] * is_throttled
+
+
+async def test_a_turn_ends_after_a_step_even_if_each_partition_has_less():
+    async with following(is_throttled=True, step_bytes=2 * len(batches(0))) as follower:
+        logs = [follower.add_partition(number).replica.log for number in range(1, 6)]
+        partitions = [PartitionData(partition_index=n, records=batches(0)) for n in range(1, 6)]
+        follower.take(partitions)
+        for copied in (2, 4, 5):
+            assert follower.copier.copy_some() == (copied < 5)
+            assert sum(log.log_end_offset for log in logs) == copied
+
+
+@pytest.mark.parametrize(
+    ("case", "waits"),
+    [
+        ("usual fetcher", False),
+        ("no session", True),
+        ("catching up", True),
+        ("all are synced", True),
+        ("all are synced, and another one is stored", False),
+    ],
+)
+async def test_a_fetch_waits_for_a_sync_only_if_it_gains_nothing_by_going_ahead(case, waits):
+    is_synced = case.startswith("all are synced")
+    async with following(is_throttled=case == "catching up", is_synced=is_synced) as follower:
+        follower.session.is_refused = case == "no session"
+        follower.log.update_config(replace(follower.log.config, flush_messages=1))
+        other = follower.add_partition(1)
+        await settle(other.replica.log)
+        follower.receive(records=batches(6))
+        if case.endswith("another one is stored"):
+            follower.session.dirty[TOPIC_ID.int, 1] = None
+        assert not follower.partition.may_fetch
+        assert follower.copier.delays_fetch() == waits
 
 
 @pytest.mark.parametrize("change", ["no leader", "new epoch", "truncating"])

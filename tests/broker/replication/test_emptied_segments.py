@@ -6,10 +6,12 @@ import pytest
 
 from dev.support.logs import NOW, TOPIC_ID, Harness, config, read_all, settle
 from dev.support.node import fetch, fetch_request, produce, records, unhurried_node
+from dev.support.replicas import Replicas
 from pegel.protocol.record_batch import iter_batches, read_header
 from pegel.protocol.record_batch.retain import empty_batch
 from pegel_broker.log import ReadResult
 from pegel_broker.log.read.empty_batches import skip_empty_batches
+from pegel_broker.log.read.file_slice import FileSlice
 
 EMPTIED = 15
 
@@ -32,6 +34,36 @@ async def test_the_first_response_has_records():
         request.max_bytes = 1  # Reads from memory would not end with a segment.
         (data,) = await fetch(client, request)
     assert [header.base_offset for _, header in iter_batches(data.records)] == [EMPTIED]
+
+
+@pytest.mark.parametrize("is_in_sync", [False, True])
+async def test_a_follower_copies_the_empty_batches(is_in_sync):
+    """They carry the state of their producers."""
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2, cleanup_policy="compact")
+        replicas.elect(1, (1, 2) if is_in_sync else (1,))
+        replicas.tell(1)
+        await _add_emptied_segments(replicas.members[1].log)
+        await replicas.kill(1)  # Reads from memory would not end with a segment.
+        await replicas.restart(1)
+        replicas.tell()
+        assert len(list(iter_batches(await replicas.until_identical()))) == EMPTIED
+
+
+async def test_a_long_response_stays_in_its_file_after_empty_batches_too():
+    async with Replicas(1) as replicas:
+        replicas.create(1, cleanup_policy="compact")
+        replicas.tell()
+        log = replicas.members[1].log
+        await _add_emptied_segments(log)
+        log.append_as_leader(records(bytes(500_000), keys=[b"key"]), 0, NOW)
+        await settle(log)
+        await replicas.stop(1)
+        await replicas.restart(1)
+        replicas.tell()
+        found = await replicas.fetch(1, 0)
+        assert found.next_offset == EMPTIED + 1
+        assert [type(part) for part in found.records] == [FileSlice]
 
 
 @pytest.mark.parametrize("is_cached", [False, True])

@@ -141,7 +141,7 @@ async def test_records_fetched_from_an_old_leader_are_not_claimed_before_they_ar
 
 
 async def test_a_follower_pays_back_what_exceeded_its_limit(
-    monkeypatch: pytest.MonkeyPatch,
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     """At one byte a second, and thousands per fetch, the next one is hours away."""
     monkeypatch.setattr(throttled, "QUOTA_WAIT_MAX", 0.001)
@@ -163,6 +163,7 @@ async def test_a_follower_pays_back_what_exceeded_its_limit(
         limit(replicas, "follower", UNLIMITED)
         replicas.tell()
         await until(lambda: two.log.log_end_offset == 50)
+    assert not [record for record in caplog.records if record.exc_info]
 
 
 async def test_a_throttled_follower_that_leaves_the_isr_again_is_throttled_again() -> None:
