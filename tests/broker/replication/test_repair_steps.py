@@ -17,7 +17,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.check_replica import CheckReplicaResponse, Verdict
 from pegel_broker.log.errors import LogError
 from pegel_broker.replication.partition.partition import Leader
-from pegel_broker.replication.repair import replica_repair
+from pegel_broker.replication.repair import outdated_copies, replica_repair
 from pegel_broker.replication.repair.decision import Obstacle, Situation, Step, decide
 from pegel_broker.replication.repair.journal import JOURNAL_FILE, Journal, Progress, Repair
 from pegel_broker.replication.repair.old_files import OldFiles
@@ -138,7 +138,7 @@ class Broker:
         logs = Fake(remove_set_aside=AsyncMock(side_effect=self.deleted.append))
         self.old_files = OldFiles(clock, logs, self.journal)
         partitions = Fake(offline=self.reported, get_by_id=lambda *key: {KEY: self.replica}[key])
-        context = RepairContext(
+        self.context = RepairContext(
             clock,
             self.metadata,
             partitions,
@@ -151,7 +151,7 @@ class Broker:
             self.old_files,
             bytes_to_copy=lambda: 40 + self.repair.bytes_to_copy,
         )
-        self.repair = ReplicaRepair(context, KEY)
+        self.repair = ReplicaRepair(self.context, KEY)
 
     async def _ask(self, broker, request, seconds):
         self.on_question(request)
@@ -159,8 +159,10 @@ class Broker:
 
     def set_partition(self, **changes) -> None:
         state = replace(PartitionState((1, 2, 3), (2, 3), 2, leader_epoch=5), **changes)
+        topic = TopicState("t", TOPIC_ID, (state,))
         self.metadata.image = MetadataImage(
-            topics_by_id={TOPIC_ID: TopicState("t", TOPIC_ID, (state,))},
+            topics_by_id={TOPIC_ID: topic},
+            topics_by_name={"t": topic},
             brokers=dict.fromkeys((1, 2, 3), Fake(fenced=False, offline_replicas=self.listed)),
         )
 
@@ -323,6 +325,65 @@ async def test_old_files_of_an_unknown_partition_go_only_with_their_topic(broker
     await broker.step()
     broker.metadata.image = image
     assert (await broker.step(), broker.deleted) == (["finish"], deleted)
+
+
+@pytest.fixture
+def copied(broker, monkeypatch):
+    """A compacted log without damage, which was found in a copy of the broker's directory."""
+    monkeypatch.setattr(outdated_copies, "asyncio", replica_repair.asyncio)
+    log = broker.log
+    log.finding, log.deleted, log.size_bytes, log.state.has_gaps = None, False, 60, True
+    # The broker was elected in epoch 5, but wrote no record in it.
+    log.epoch_for_offset = lambda offset: 3 if offset < log.log_end_offset else 5
+    broker.replica.topic_id, broker.replica.core.partition = KEY
+    broker.repair = Fake(bytes_to_copy=0)
+    broker.repair.run = outdated_copies.CopiedReplica(broker.context, broker.replica).settle
+    return broker
+
+
+@pytest.mark.parametrize(
+    ("state", "action"),
+    [
+        ({}, "replace"),
+        ({"unclean_epochs": (3,)}, "replace"),
+        ({"unclean_epochs": (4,)}, "accept_copy"),
+        ({"isr": (1, 2)}, "accept_copy"),
+        ({"elr": (1,)}, "accept_copy"),
+    ],
+)
+async def test_a_copied_log_stays_if_it_may_have_records_that_the_leader_lacks(
+    copied, state, action
+):
+    copied.set_partition(**state)
+    assert await copied.step() == ["finish"]
+    assert [name for name, *_ in copied.applier.method_calls] == [action]
+
+
+@pytest.mark.parametrize("change", ["another leader", "an answer from another epoch"])
+async def test_an_outdated_check_replaces_no_copied_log(copied, change):
+    copied.on_question = lambda request: OVERTAKING[change](copied)
+    assert (await copied.step(), copied.old_files.of(KEY)) == ([], [])
+
+
+async def test_a_copied_log_has_an_interrupted_check_begun_again(copied):
+    begins = []
+    copied.on_question = lambda request: begins.append((request.topic, request.begin))
+    for verdict in CHECKING, Verdict.UNKNOWN, CHECKING:
+        copied.answer.verdict = verdict
+        assert await copied.step() == []
+    copied.answer.verdict = INTACT
+    assert await copied.step() == ["finish"]
+    assert begins == [("t", True), ("t", False), ("t", True), ("t", False)]
+    copied.applier.replace.assert_called_once_with(copied.replica, FOLDER)
+
+
+async def test_a_copied_log_waits_for_room_and_says_so_once(copied, caplog):
+    copied.directory.room.spare = 99
+    assert [await copied.step(), await copied.step()] == [[], []]
+    assert caplog.text.count("repair_waits") == 1
+    copied.directory.space.look = lambda: setattr(copied.directory.room, "spare", 100)
+    assert [await copied.step(), await copied.step()] == [[], ["finish"]]
+    copied.applier.replace.assert_called_once_with(copied.replica, FOLDER)
 
 
 async def test_the_journal_survives_a_refused_write_and_a_power_cut(broker):
