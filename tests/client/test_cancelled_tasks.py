@@ -82,6 +82,16 @@ async def test_a_producer_goes_on(turns):
         assert values_in(cluster)[-1] == b"second"
 
 
+async def test_a_send_whose_topic_was_being_looked_up_may_be_retried():
+    async with connected() as (cluster, client), client.producer() as producer:
+        sending = asyncio.create_task(producer.send("t", b"first"))
+        await asyncio.sleep(0)
+        _cancel_others(sending)
+        with pytest.raises(pegel.PegelError, match="nothing was written") as raised:
+            await sending
+        assert (raised.value.retriable, values_in(cluster)) == (True, [])
+
+
 @pytest.mark.parametrize("is_known", [False, True])
 @simulated
 async def test_a_request_to_a_coordinator_is_sent_again(site, is_known):

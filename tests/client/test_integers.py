@@ -7,6 +7,7 @@ import pytest
 import pegel
 from pegel.runtime.integers import as_int, with_ints
 from tests.client.consumer.simulated import simulated
+from tests.client.producer.harness import connected
 from tests.client.sync.served import served
 
 TIME = 1_700_000_000_000
@@ -67,6 +68,15 @@ def test_records_and_the_options_of_their_producer(interceptors):
             producer.send("t", b"", partition=1.0)
         producer.close(N(60))
         client.close(N(60))
+
+
+@pytest.mark.parametrize("where", [{"partition": N(0)}, {"timestamp": N(TIME)}])
+async def test_a_partition_or_a_timestamp_alone(where):
+    async with connected() as (_, client), client.producer() as producer:
+        delivery = await producer.send_soon("t", b"", **where)
+        for sent in await delivery, await producer.send("t", b"", **where):
+            assert sent.partition == 0
+            assert (sent.timestamp == TIME) == ("timestamp" in where)
 
 
 @simulated

@@ -126,6 +126,19 @@ def test_an_interceptor_may_remove_the_headers_of_some_records() -> None:
             assert [record.headers for record in islice(consumer, 2)] == [(), (("a", b""),)]
 
 
+def test_an_interceptor_may_set_the_timestamps_of_some_records() -> None:
+    class Dating(pegel.ProducerInterceptor):
+        def on_send(self, record):
+            return replace(record, timestamp=7) if record.value == b"old" else record
+
+    with served() as cluster, pegel.Client(cluster.bootstrap) as client:
+        client.create_topic("t")
+        client.producer(interceptors=[Dating()]).send_many("t", [b"old", b"new"])
+        with client.consumer("t", offset_reset="earliest") as consumer:
+            old, new = islice(consumer, 2)
+    assert old.timestamp == 7 < new.timestamp
+
+
 def test_errors_are_reported_once_and_still_raised() -> None:
     witness = Witness()
     told: list[Exception | None] = []

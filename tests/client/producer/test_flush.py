@@ -77,6 +77,26 @@ async def test_a_wait_that_is_cancelled_just_when_its_record_fails_hides_nothing
         assert waiting.cancelled()
 
 
+@pytest.mark.usefixtures("one_turn")
+async def test_a_failure_that_neither_a_cancelled_wait_nor_a_flush_raises_is_logged(caplog):
+    async with connected() as (cluster, client), client.producer(linger_ms=50) as producer:
+        await producer.send("t", b"first")
+        cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
+        errors = []
+
+        def cancel(error, _):
+            errors.append(error)
+            waiting.cancel()
+
+        waiting = asyncio.create_task(producer.send("t", b"refused"))
+        await producer.send_soon("t", b"refused", on_delivery=cancel)
+        await asyncio.wait([waiting])
+        assert waiting.cancelled()
+        await producer.flush()
+    expected = f"1 record not acknowledged after the program had stopped waiting: {errors[0]}"
+    assert caplog.messages.count(expected) == 1
+
+
 async def test_a_flush_that_is_cancelled_leaves_the_failure_to_the_next():
     async with connected() as (cluster, client), await _refusing(cluster, client) as producer:
         await producer.send_soon("t", b"refused", on_delivery=lambda *_: flushing.cancel())
@@ -86,6 +106,16 @@ async def test_a_flush_that_is_cancelled_leaves_the_failure_to_the_next():
         assert flushing.cancelled()
         with pytest.raises(pegel.PegelError, match="1 record that nobody awaited"):
             await producer.flush()
+
+
+async def test_a_flush_ends_with_its_timeout_and_the_record_is_still_written():
+    async with connected() as (cluster, client), client.producer() as producer:
+        await producer.send("t", b"first")
+        cluster.script(ApiKey.PRODUCE, Fault.SILENCE)
+        delivery = await producer.send_soon("t", b"late")
+        with pytest.raises(pegel.RequestTimeoutError, match="not everything was acknowledged"):
+            await producer.flush(timeout=0.01)
+        assert (await delivery).offset == 1
 
 
 async def test_each_flush_that_waits_for_a_record_raises():

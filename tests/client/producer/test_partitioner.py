@@ -114,3 +114,9 @@ def test_records_that_are_waited_for_stay_with_a_partition_for_a_moment() -> Non
     sticky.switch("t", 5, 7.0)
     assert sticky.may_stay("t", 7.0 + STAY / 2)
     assert not sticky.may_stay("t", 7.0 + STAY)
+
+
+@pytest.mark.parametrize("chosen", [-1, 3, 1.0, "1"])
+def test_a_users_choice_that_is_no_partition_is_refused(chosen: object) -> None:
+    with pytest.raises(ValueError, match="not one of 3 partitions"):
+        key_partitioner(lambda *_: chosen).partition(b"key", 3)

@@ -47,7 +47,8 @@ async def test_a_record_with_all_that_it_may_have() -> None:
         assert (await client.send("t", None, key=b"k")).offset == 1
 
 
-async def test_a_program_that_sends_without_a_pause_lets_others_work() -> None:
+@pytest.mark.parametrize("is_many", [False, True])
+async def test_a_program_that_sends_without_a_pause_lets_others_work(is_many: bool) -> None:
     class Clock(RealClock):
         """Each look at it takes longer than one program may keep the event loop."""
 
@@ -64,10 +65,20 @@ async def test_a_program_that_sends_without_a_pause_lets_others_work() -> None:
             client.producer() as producer,
         ):
             await producer.send("t", b"the topic is known")
-            other = asyncio.create_task(asyncio.sleep(0))
-            for _ in range(10):
-                await producer.send_soon("t", b"v")
-            assert other.done()
+
+            async def send() -> None:
+                for _ in range(10):
+                    if is_many:
+                        await producer.send_many_soon("t", [b"v"])
+                    else:
+                        await producer.send_soon("t", b"v")
+
+            sending, turns = asyncio.create_task(send()), 0
+            while not sending.done():
+                await asyncio.sleep(0)
+                turns += 1
+            await sending
+            assert 2 < turns < 100, "it gives way, and waits for nothing"
 
 
 @pytest.mark.parametrize("acks", [0, 1, "all"])
@@ -360,6 +371,16 @@ async def test_a_request_without_an_answer_is_sent_again_with_its_sequence() -> 
         assert (await client.send("t", b"v")).offset == 0
         assert values_in(cluster) == [b"v"]
         assert len(cluster.requests(ProduceRequest)) == 2
+
+
+async def test_a_request_is_not_sent_again_over_the_connection_that_went_silent() -> None:
+    """A firewall that has forgotten a connection drops its packets for good."""
+    async with connected(options=ClientOptions(request_timeout=0.2)) as (cluster, client):
+        await client.send("t", b"1")
+        for connection in cluster.brokers[1].connections:
+            connection.pause_reading()
+        await client.send("t", b"2", timeout=10)
+        assert values_in(cluster) == [b"1", b"2"]
 
 
 @pytest.mark.parametrize("seed", quick_first(range(12), quick=6))

@@ -169,3 +169,17 @@ def test_a_record_larger_than_all_memory_goes_alone() -> None:
     assert not memory.try_acquire(1)
     memory.release(50)
     assert memory.try_acquire(1)
+
+
+@pytest.mark.parametrize(
+    ("first", "count", "counted_on"),
+    [(0, 0, [True, True]), (0, 5, [False, True]), (4, 6, [True, False]), (1, 8, [True, True])],
+)
+async def test_closing_still_waits_for_each_half_with_a_record_that_was_not_given_up(
+    first: int, count: int, counted_on: list[bool]
+) -> None:
+    _, (batch,) = _queue(1)
+    batch.on_overdue(first, count)
+    batch.split()
+    assert batch.halves is not None
+    assert [half.is_counted_on for half in batch.halves] == counted_on

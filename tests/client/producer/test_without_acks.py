@@ -9,9 +9,11 @@ import pytest
 
 import pegel
 from dev.support.certificates import AUTHORITY, NODE
-from dev.support.fake_broker import FakeCluster, _Connection
-from dev.support.waiting import wait_until
+from dev.support.fake_broker import FakeCluster, Fault, _Connection
+from dev.support.waiting import until, wait_until
 from pegel.cluster.network.connection import Connection
+from pegel.protocol.api_keys import ApiKey
+from pegel.protocol.messages.list_offsets import ListOffsetsRequest
 from pegel.runtime.certificates import present
 from pegel.runtime.encryption import EncryptedNetwork
 from pegel.runtime.network import RealNetwork
@@ -77,6 +79,17 @@ async def test_a_flush_waits_until_the_records_have_left_the_host():
         await flushing
 
 
+async def test_a_send_returns_once_its_record_has_left_the_process(caplog):
+    async with connected() as (_, client), client.producer(acks=0) as producer:
+        await producer.send("t", b"first")
+        with mock.patch.object(Connection, "unsent", return_value=1):
+            sending = asyncio.create_task(producer.send("t", b"in the process's buffer"))
+            await asyncio.sleep(0.05)
+            assert not sending.done()
+        await sending
+    assert not [record for record in caplog.records if record.exc_info]
+
+
 async def test_records_have_a_connection_on_which_the_broker_sends_nothing():
     """After a response, Linux delays the TCP acknowledgements that a flush waits for."""
     async with connected() as (cluster, client), client.producer(acks=0) as producer:
@@ -96,6 +109,23 @@ async def test_a_producer_leaves_a_silent_leader_after_its_failover():
             await producer.send("t", b"later", partition=0)
             await asyncio.sleep(0.5)
         assert b"later" in values_in(cluster)
+
+
+async def test_a_record_expires_while_its_leader_does_not_confirm_that_it_leads(caplog):
+    async with connected() as (cluster, client):
+        producer = client.producer(acks=0, delivery_timeout=1)
+        await producer.send("t", b"first")
+        cluster.brokers[1].stop()
+        await until(lambda: not cluster.brokers[1].connections)
+        await asyncio.sleep(0.1)
+        sending = asyncio.create_task(producer.send("t", b"queued"))
+        await until(producer.obstacle)
+        cluster.script(ApiKey.LIST_OFFSETS, *[Fault.SILENCE] * 100)
+        await cluster.brokers[1].start()
+        with pytest.raises(pegel.DeliveryTimeoutError):
+            await sending
+        assert cluster.requests(ListOffsetsRequest)
+    assert not [record for record in caplog.records if record.exc_info]
 
 
 @simulated

@@ -3,6 +3,7 @@
 import sqlite3
 import threading
 from contextlib import closing
+from itertools import islice
 
 import pytest
 
@@ -31,7 +32,7 @@ def client(cluster):
 
 
 @pytest.mark.parametrize("sender", ["client", *PRODUCERS])
-def test_each_column_may_come_from_a_database_of_this_thread(cluster, client, sender):
+def test_each_column_may_come_from_a_database_of_this_thread(client, sender):
     with closing(sqlite3.connect(":memory:")) as database:
 
         def column(convert):
@@ -45,7 +46,12 @@ def test_each_column_may_come_from_a_database_of_this_thread(cluster, client, se
             headers=column(lambda name: [(name, b"")]),
             timestamps=column(lambda _: 1_700_000_000_000),
         )
-    assert values_in(cluster) == [b"a", b"b"]
+    with client.consumer("t", offset_reset="earliest") as consumer:
+        found = [(one.value, one.key, one.headers, one.timestamp) for one in islice(consumer, 2)]
+    assert found == [
+        (b"a", b"a", (("a", b""),), 1_700_000_000_000),
+        (b"b", b"b", (("b", b""),), 1_700_000_000_000),
+    ]
 
 
 def test_a_generator_may_call_the_client(cluster, client):
