@@ -13,6 +13,7 @@ from dev.support.fake_broker import FakeCluster, Fault, _Connection
 from dev.support.waiting import until, wait_until
 from pegel.cluster.network.connection import Connection
 from pegel.protocol.api_keys import ApiKey
+from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import ListOffsetsRequest
 from pegel.runtime.certificates import present
 from pegel.runtime.encryption import EncryptedNetwork
@@ -111,20 +112,22 @@ async def test_a_producer_leaves_a_silent_leader_after_its_failover():
         assert b"later" in values_in(cluster)
 
 
-async def test_a_record_expires_while_its_leader_does_not_confirm_that_it_leads(caplog):
+@pytest.mark.parametrize("answer", [Fault.SILENCE, ErrorCode.NOT_LEADER_OR_FOLLOWER])
+async def test_a_record_is_kept_while_no_broker_confirms_that_it_leads(answer, caplog):
     async with connected() as (cluster, client):
-        producer = client.producer(acks=0, delivery_timeout=1)
+        producer = client.producer(acks=0, delivery_timeout=2)
         await producer.send("t", b"first")
         cluster.brokers[1].stop()
         await until(lambda: not cluster.brokers[1].connections)
         await asyncio.sleep(0.1)
         sending = asyncio.create_task(producer.send("t", b"queued"))
         await until(producer.obstacle)
-        cluster.script(ApiKey.LIST_OFFSETS, *[Fault.SILENCE] * 100)
+        cluster.script(ApiKey.LIST_OFFSETS, *[answer] * 1000)
         await cluster.brokers[1].start()
         with pytest.raises(pegel.DeliveryTimeoutError):
             await sending
         assert cluster.requests(ListOffsetsRequest)
+        assert b"queued" not in values_in(cluster)
     assert not [record for record in caplog.records if record.exc_info]
 
 

@@ -93,3 +93,20 @@ def test_only_a_sole_voter_accepts_a_copy_that_lacks_its_end():
             log.recover(is_alone=is_alone)
     log = WriteAheadLog(copy_with_a_later_note((1,)), "/raft", 1 << 20)
     assert len(log.recover(is_alone=True).entries) == 4
+
+
+@pytest.mark.parametrize("is_accepted", [False, True])
+def test_a_copy_stays_one_until_it_is_accepted_and_its_end_stays_guarded(is_accepted):
+    disk, _, _ = written(synced=3)
+    disk.write_file(NOTE, disk.read_file(NOTE))
+    log = WriteAheadLog(disk, "/raft", 1 << 20)
+    assert log.recover().is_copy
+    if is_accepted:
+        log.accept_copy()
+        disk.crash()
+    whole = disk.read_file(SEGMENT)
+    disk.write_file(SEGMENT, whole[:-1])
+    with pytest.raises(RaftError, match="has lost its end"):
+        recover(disk)
+    disk.write_file(SEGMENT, whole)
+    assert recover(disk).is_copy != is_accepted
