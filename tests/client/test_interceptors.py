@@ -32,6 +32,7 @@ class Witness(pegel.ProducerInterceptor, pegel.ConsumerInterceptor):
         self.clients.append((client.client_id, client.group))
 
     def on_send(self, record):
+        assert record.topic in {"t", "no-such-topic"}
         self.sent.append(record.value)
         return replace(record, headers=[*record.headers, ("by", self.mark)])
 

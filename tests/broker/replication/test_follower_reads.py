@@ -135,9 +135,13 @@ def _fail(replicas: Replicas) -> None:
     replicas.members[2].log.fail("the disk is broken")
 
 
-async def _read_at_2(replicas: Replicas, item: FetchItem, wait_ms: int) -> PartitionFetchResult:
+async def _read_at_2(
+    replicas: Replicas, item: FetchItem, wait_ms: int, *, may_stay: bool = True
+) -> PartitionFetchResult:
     """Fetch over one connection, which remembers the partition once it is quiet."""
-    plan = FetchPlan([item], wait_ms, 1, 1 << 20, -1, -1, allow_follower=True)
+    plan = FetchPlan(
+        [item], wait_ms, 1, 1 << 20, -1, -1, allow_follower=True, may_stay_on_former_leader=may_stay
+    )
     found = replicas.members[2].manager.fetch(plan, list, "consumer")
     return (await found if isinstance(found, asyncio.Future) else found)[0]
 
@@ -176,6 +180,22 @@ async def test_a_follower_outside_the_isr_serves_its_records_and_keeps_readers_o
         replicas.commit([replace(old, isr=(1, 2, 3), partition_epoch=old.partition_epoch + 1)])
         replicas.tell()
         assert (await replicas.fetch(2, 1, allow_follower=True)).error is ErrorCode.NONE
+
+
+@pytest.mark.parametrize("has_led", [False, True])
+async def test_only_a_former_leader_sends_away_a_consumer_that_has_not_chosen_it(has_led) -> None:
+    async with Replicas(racks=RACKS) as replicas:
+        await _start(replicas)
+        for leader in (2 if has_led else 3, 1):
+            replicas.elect(leader)
+            replicas.tell()
+        replicas.members[1].replica().on_consumer_redirected()
+        await replicas.produce(1, b"second")
+        await until(lambda: replicas.members[2].high_watermark == 2)
+        item = FetchItem(TOPIC, UUID(int=0), 0, 2, 1 << 20)
+        assert not (await _read_at_2(replicas, item, 0)).error
+        result = await _read_at_2(replicas, item, 0, may_stay=False)
+        assert result.error is (ErrorCode.NOT_LEADER_OR_FOLLOWER if has_led else ErrorCode.NONE)
 
 
 async def test_old_clients_cannot_fetch_from_followers() -> None:

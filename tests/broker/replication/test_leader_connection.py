@@ -3,6 +3,9 @@
 import asyncio
 from types import SimpleNamespace
 
+import pytest
+
+from dev.support.replicas import Replicas
 from pegel.protocol.messages.fetch import FetchResponse
 from pegel.runtime.clock import RealClock
 from pegel_broker.replication.follower.leader_connection import LeaderConnection
@@ -47,3 +50,28 @@ async def test_a_response_is_not_late_while_its_bytes_keep_arriving():
         loop.call_later(second, setattr, follower.leader._connection, "partial_bytes", second)
     assert await follower.times_late(29.5, held_for=0) == 0
     assert await follower.times_late(5, held_for=0) == 1
+
+
+async def test_a_follower_replaces_a_connection_that_has_gone_silent():
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        await replicas.produce(1, b"before")
+        transports, leader = asyncio.get_running_loop()._transports, replicas.members[1].address
+        (link,) = (one for one in transports.values() if one.get_extra_info("peername") == leader)
+        link.pause_reading()
+        assert not (await replicas.produce(1, b"after")).error
+        assert replicas.partition.isr == (1, 2)
+
+
+@pytest.mark.parametrize(("is_closed", "noted"), [(False, 2), (True, 1)])
+async def test_only_the_first_two_parts_of_a_response_are_timed(is_closed, noted):
+    leader, parts = Follower().leader, [asyncio.Future() for _ in range(4)]
+    leader._connection = SimpleNamespace(
+        in_flight=0, closed=is_closed, next_bytes=iter(parts).__next__
+    )
+    leader.watch_next_response()
+    for part in parts[:3]:
+        part.set_result(None)
+        await asyncio.sleep(0)
+    assert len(leader.arrivals) == noted

@@ -3,6 +3,7 @@
 Broker 1 has the damaged replica. The old files of another partition must survive every test.
 """
 
+import asyncio
 import errno
 from dataclasses import replace
 from types import SimpleNamespace as Fake
@@ -13,11 +14,14 @@ import pytest
 
 from dev.support.disk_queue import LoopDiskQueue
 from dev.support.memory_disk import MemoryDisk
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.check_replica import CheckReplicaResponse, Verdict
+from pegel.runtime.clock import RealClock
 from pegel_broker.log.errors import LogError
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.repair import outdated_copies, replica_repair
+from pegel_broker.replication.repair.background_pass import BackgroundPass
 from pegel_broker.replication.repair.decision import Obstacle, Situation, Step, decide
 from pegel_broker.replication.repair.journal import JOURNAL_FILE, Journal, Progress, Repair
 from pegel_broker.replication.repair.old_files import OldFiles
@@ -380,10 +384,12 @@ async def test_a_copied_log_has_an_interrupted_check_begun_again(copied):
 async def test_a_copied_log_waits_for_room_and_says_so_once(copied, caplog):
     copied.directory.room.spare = 99
     assert [await copied.step(), await copied.step()] == [[], []]
-    assert caplog.text.count("repair_waits") == 1
+    (said,) = caplog.messages
+    assert all(word in said for word in ("repair_waits", "t-0"))
     copied.directory.space.look = lambda: setattr(copied.directory.room, "spare", 100)
     assert [await copied.step(), await copied.step()] == [[], ["finish"]]
     copied.applier.replace.assert_called_once_with(copied.replica, FOLDER)
+    assert FOLDER in caplog.messages[-1]
 
 
 async def test_the_journal_survives_a_refused_write_and_a_power_cut(broker):
@@ -405,3 +411,12 @@ async def test_a_damaged_journal_names_no_folder_for_deletion(broker):
     broker.disk.write_file(path, broker.disk.read_file(path).replace(b"bystander", b"other"))
     stored = broker.stored()
     assert (stored.progress, stored.damaged, stored.repairs) == (Progress(), {}, {})
+
+
+async def test_the_background_pass_waits_for_its_interval_and_then_begins(broker):
+    clock, logs = Fake(monotonic=RealClock().monotonic, wall_ms=lambda: NOW), Fake(logs=list)
+    checking = asyncio.create_task(BackgroundPass(clock, logs, broker.journal, lambda: 100).run())
+    await until(lambda: checking.done() or broker.journal.progress.completed_ms)
+    assert checking.cancel()
+    await asyncio.wait([checking])
+    assert broker.journal.progress == Progress(NOW, NOW)

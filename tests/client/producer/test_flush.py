@@ -19,6 +19,10 @@ async def _await_delivery(producer, **options):
     await (await producer.send_soon("t", b"refused", **options))
 
 
+async def _await(delivery):
+    await delivery
+
+
 WAITS = {
     "send": lambda producer: producer.send("t", b"refused"),
     "send_many": lambda producer: producer.send_many("t", [b"refused"] * 3),
@@ -57,6 +61,24 @@ async def test_a_failure_that_another_task_receives_is_not_raised(wait):
         await producer.flush()
         with pytest.raises(pegel.PegelError):
             await waiting
+
+
+@pytest.mark.parametrize("flushes", [False, True])
+async def test_a_record_that_is_awaited_again_leaves_the_others_to_be_reported(flushes, caplog):
+    async with connected() as (cluster, client), await _refusing(cluster, client) as producer:
+        deliveries = [await producer.send_soon("t", b"refused") for _ in range(3)]
+        for delivery in deliveries:
+            await _cancel_wait(_await(delivery))
+        again = asyncio.create_task(_await(deliveries[1]))
+        await asyncio.sleep(0)
+        if flushes:
+            with pytest.raises(pegel.PegelError, match="2 records that nobody awaited"):
+                await producer.flush()
+        else:
+            await producer._sender.flush()  # as when the linger time ends
+        with pytest.raises(pegel.PegelError):
+            await again
+    assert ("2 records not acknowledged after" in caplog.text) != flushes
 
 
 async def test_a_failure_that_a_callback_receives_is_not_raised():
@@ -113,7 +135,7 @@ async def test_a_flush_ends_with_its_timeout_and_the_record_is_still_written():
         await producer.send("t", b"first")
         cluster.script(ApiKey.PRODUCE, Fault.SILENCE)
         delivery = await producer.send_soon("t", b"late")
-        with pytest.raises(pegel.RequestTimeoutError, match="not everything was acknowledged"):
+        with pytest.raises(pegel.RequestTimeoutError, match=r"not everything .* in 0\.01 s"):
             await producer.flush(timeout=0.01)
         assert (await delivery).offset == 1
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import ssl
+from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
@@ -19,7 +20,7 @@ from pegel.runtime.certificates import present
 from pegel.runtime.encryption import EncryptedNetwork
 from pegel.runtime.network import RealNetwork
 from tests.client.consumer.simulated import read, simulated
-from tests.client.producer.harness import connected, values_in
+from tests.client.producer.harness import OPTIONS, connected, values_in
 from tests.client.sync.served import in_thread
 
 
@@ -114,7 +115,7 @@ async def test_a_producer_leaves_a_silent_leader_after_its_failover():
 
 @pytest.mark.parametrize("answer", [Fault.SILENCE, ErrorCode.NOT_LEADER_OR_FOLLOWER])
 async def test_a_record_is_kept_while_no_broker_confirms_that_it_leads(answer, caplog):
-    async with connected() as (cluster, client):
+    async with connected(options=replace(OPTIONS, request_timeout=60.0)) as (cluster, client):
         producer = client.producer(acks=0, delivery_timeout=2)
         await producer.send("t", b"first")
         cluster.brokers[1].stop()
@@ -126,7 +127,9 @@ async def test_a_record_is_kept_while_no_broker_confirms_that_it_leads(answer, c
         await cluster.brokers[1].start()
         with pytest.raises(pegel.DeliveryTimeoutError):
             await sending
-        assert cluster.requests(ListOffsetsRequest)
+        asked = len(cluster.requests(ListOffsetsRequest))
+        assert asked > 0
+        assert asked == 1 or answer is not Fault.SILENCE, "one question at a time"
         assert b"queued" not in values_in(cluster)
     assert not [record for record in caplog.records if record.exc_info]
 

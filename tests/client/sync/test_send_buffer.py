@@ -432,6 +432,23 @@ def test_a_thread_that_goes_on_to_send_does_not_keep_a_producer_from_closing() -
     assert [type(error) for error in errors] == [ClosedError] * 2
 
 
+def test_buffered_records_belong_to_the_transaction_in_which_they_were_sent() -> None:
+    with served() as cluster, Client(cluster.bootstrap) as client:
+        client.create_topic("t")
+        with client.producer(transactional_id="x") as producer:
+            for value in b"first", b"aborted", b"last":
+                producer.begin_transaction()
+                for _ in range(3):
+                    producer.send_soon("t", value)
+                if value == b"aborted":
+                    producer.flush()
+                    producer.abort_transaction()
+                else:
+                    producer.commit_transaction()
+        committed = cluster.topics["t"].partitions[0].committed_values()
+        assert committed == [b"first"] * 3 + [b"last"] * 3
+
+
 def test_an_error_of_the_users_partitioner_concerns_one_record() -> None:
     def choose(key: bytes, _partitions: int) -> int:
         return {b"a": 1, b"b": 2, b"c": 7}[key]
