@@ -46,31 +46,34 @@ LIBRARIES = (
 )
 
 
-def bring(library: Library) -> str:
-    """Write its files and its licence; the version."""
+def _files_of(package: str) -> dict[str, bytes]:
+    """Return the files of a package's newest version, by their paths within the package."""
     with tempfile.TemporaryDirectory() as folder:
-        subprocess.run(
-            ["npm", "pack", "--silent", library.package],
-            cwd=folder,
-            check=True,
-            stdout=subprocess.DEVNULL,
-        )
+        command = ["npm", "pack", "--silent", package]
+        subprocess.run(command, cwd=folder, check=True, stdout=subprocess.DEVNULL)
         (archive,) = Path(folder).glob("*.tgz")
         with tarfile.open(archive) as packed:
-            packed.extractall(folder, filter="data")
-        package = Path(folder) / "package"
-        version = str(json.loads((package / "package.json").read_text())["version"])
-        for source, name in library.files.items():
-            lines = (package / source).read_text().splitlines()
-            text = "\n".join(x for x in lines if not x.startswith("//# sourceMappingURL")) + "\n"
-            for old, new in library.replaced:
-                text = text.replace(old, new)
-            if name.endswith(".js"):
-                text += library.appended
-            (TARGET / name).write_text(text)
-        (licence,) = [p for p in package.iterdir() if p.name.lower().startswith("licen")]
-        (TARGET / f"{library.package}.LICENSE.txt").write_text(licence.read_text())
-        return version
+            return {
+                member.name.removeprefix("package/"): file.read()
+                for member in packed
+                if (file := packed.extractfile(member)) is not None
+            }
+
+
+def bring(library: Library) -> str:
+    """Write the library's files and its licence, and return its version."""
+    files = _files_of(library.package)
+    for source, name in library.files.items():
+        lines = files[source].decode().splitlines()
+        text = "\n".join(x for x in lines if not x.startswith("//# sourceMappingURL")) + "\n"
+        for old, new in library.replaced:
+            text = text.replace(old, new)
+        if name.endswith(".js"):
+            text += library.appended
+        (TARGET / name).write_text(text)
+    (licence,) = [name for name in files if name.lower().startswith("licen")]
+    (TARGET / f"{library.package}.LICENSE.txt").write_bytes(files[licence])
+    return str(json.loads(files["package.json"])["version"])
 
 
 def main() -> None:
