@@ -113,18 +113,24 @@ async def test_a_producer_leaves_a_silent_leader_after_its_failover():
         assert b"later" in values_in(cluster)
 
 
+async def _send_during_outage(cluster, producer, answer):
+    """The broker returns, and gives ``answer`` whenever it is asked whether it leads."""
+    await producer.send("t", b"first")
+    cluster.brokers[1].stop()
+    await until(lambda: not cluster.brokers[1].connections)
+    await asyncio.sleep(0.1)
+    sending = asyncio.create_task(producer.send("t", b"queued"))
+    await until(producer.obstacle)
+    cluster.script(ApiKey.LIST_OFFSETS, *[answer] * 1000)
+    await cluster.brokers[1].start()
+    return sending
+
+
 @pytest.mark.parametrize("answer", [Fault.SILENCE, ErrorCode.NOT_LEADER_OR_FOLLOWER])
 async def test_a_record_is_kept_while_no_broker_confirms_that_it_leads(answer, caplog):
     async with connected(options=replace(OPTIONS, request_timeout=60.0)) as (cluster, client):
         producer = client.producer(acks=0, delivery_timeout=2)
-        await producer.send("t", b"first")
-        cluster.brokers[1].stop()
-        await until(lambda: not cluster.brokers[1].connections)
-        await asyncio.sleep(0.1)
-        sending = asyncio.create_task(producer.send("t", b"queued"))
-        await until(producer.obstacle)
-        cluster.script(ApiKey.LIST_OFFSETS, *[answer] * 1000)
-        await cluster.brokers[1].start()
+        sending = await _send_during_outage(cluster, producer, answer)
         with pytest.raises(pegel.DeliveryTimeoutError):
             await sending
         asked = len(cluster.requests(ListOffsetsRequest))
@@ -132,6 +138,17 @@ async def test_a_record_is_kept_while_no_broker_confirms_that_it_leads(answer, c
         assert asked == 1 or answer is not Fault.SILENCE, "one question at a time"
         assert b"queued" not in values_in(cluster)
     assert not [record for record in caplog.records if record.exc_info]
+
+
+@pytest.mark.parametrize(
+    "answer", [ErrorCode.OFFSET_NOT_AVAILABLE, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
+)
+async def test_an_error_that_does_not_deny_the_leadership_holds_no_record_back(answer):
+    async with connected() as (cluster, client):
+        producer = client.producer(acks=0, delivery_timeout=10)
+        await (await _send_during_outage(cluster, producer, answer))
+        await until(lambda: b"queued" in values_in(cluster))
+        assert cluster.requests(ListOffsetsRequest)
 
 
 @simulated
