@@ -416,3 +416,12 @@ async def test_a_large_snapshot_that_would_fill_the_disk_is_not_even_tried(
         await until(lambda: "is postponed" in caplog.text, "it has found no room")
         await leader.propose(b"second")
         assert not [*tmp_path.glob("*/*.snapshot*")]
+
+
+async def test_pauses_add_up_until_the_controller_asks_for_them(tmp_path: Path) -> None:
+    async with running_cluster(tmp_path, PATIENT, nodes=(1,)) as cluster:
+        runner, now = cluster.runners[1], RealClock().monotonic()
+        for later in 1000, 2000:
+            runner._note_pause(now + later)
+        assert runner.take_pause(now + 2000) > 1500
+        assert runner.take_pause(now + 2000) == 0
