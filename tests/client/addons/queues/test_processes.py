@@ -95,7 +95,7 @@ async def test_a_call_is_ended_with_its_subprocesses(caplog, monkeypatch, end):
         return limits[-1]
 
     async with running_child() as caller:
-        monkeypatch.setattr(asyncio, "timeout", noted_timeout)
+        monkeypatch.setattr("pegel.addons.queues.calls.processes.time_limit", noted_timeout)
         attempt = asyncio.create_task(caller.attempt(job("hangs")))
         while not caplog.messages:
             await asyncio.sleep(0.01)
