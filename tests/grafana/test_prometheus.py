@@ -38,10 +38,12 @@ def _panels() -> list[tuple[str, str, str]]:
 
 
 JOBS = {"pegel", "pegel-exporter", "pegel-clients", "pegel-bench"}
+# A group that keeps up may have no unread records whenever its coordinator looks.
+OF_UNREAD_RECORDS = "pegel_group_retention_used_ratio"
 
 
 @pytest.fixture(scope="module")
-def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
+def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Stack, Load]]:
     directory: Path = tmp_path_factory.mktemp("prometheus")
     settings = {"group.initial.rebalance.delay.ms": "100", "offsets.topic.num.partitions": "4"}
     with LocalCluster(brokers=3, settings=settings) as cluster:
@@ -82,12 +84,17 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
                 with Stack(directory, targets, speed=20) as started:
                     wait_until(lambda: started.up() == 6, "all targets are scraped", pause=0.1)
                     load.run(12.0)
-                    yield started
+                    yield started, load
         finally:
             for process in processes:
                 process.send_signal(signal.SIGTERM)
             for process in processes:
                 process.wait(30)
+
+
+@pytest.fixture
+def stack(site: tuple[Stack, Load]) -> Stack:
+    return site[0]
 
 
 def test_every_panel_has_data_or_a_reason_why_not(stack: Stack) -> None:
@@ -130,7 +137,17 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
     }
     absent |= names & {metric.name for metric in MIRROR}
     names.remove("pegel_memory_limit_bytes")  # That depends on the machine.
+    names.remove(OF_UNREAD_RECORDS)
     assert {name for name in names if not stack.query(name)} == absent
+
+
+def test_a_group_that_falls_behind_has_a_series_for_its_unread_records(site) -> None:
+    stack, load = site
+    load.stop_reading()
+    try:
+        wait_until(lambda: stack.query(OF_UNREAD_RECORDS), "the series exists", pause=0.2)
+    finally:
+        load.read_on()
 
 
 def test_variables_of_the_dashboards_have_values(stack: Stack) -> None:
