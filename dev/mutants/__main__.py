@@ -64,8 +64,8 @@ def main() -> int:
     parser.add_argument(
         "--since",
         metavar="COMMIT",
-        help="instead of dev/mutants/modules.txt, take the lines that have changed since then in "
-        "the log, replication, Raft, the producer and security",
+        help="mutate the lines that have changed since this commit in the log, replication, Raft, "
+        "the producer and security (default: the modules in dev/mutants/modules.txt)",
     )
     parser.add_argument("--draw", type=int, default=200, help="how many mutants (default: 200)")
     parser.add_argument("--seed", type=int, default=0)
@@ -85,7 +85,7 @@ def main() -> int:
         if sys.platform != "linux" or os.getuid() != 0:
             parser.error("the sandbox needs root on Linux")
         sandbox = str(Path(__file__).with_name("sandbox.sh"))
-        # The record of what each test reaches holds for one set of modules.
+        # Each commit selects other modules, so it cannot reuse the coverage of another run.
         results = Path(options.results, f"since-{options.since}" if options.since else "")
         os.execvp("sh", ["sh", sandbox, results, sys.executable, *sys.orig_argv[1:]])
 

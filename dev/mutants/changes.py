@@ -1,4 +1,4 @@
-"""Finds the lines that have changed since a commit, in the code that guards records and access."""
+"""Finds the lines that have changed since a commit, within the folders of ``CORE``."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ _NEW_LINES = re.compile(r"@@ \S+ \+(\d+)(?:,(\d+))? @@")
 
 
 def changed_lines(commit: str) -> dict[str, set[int]]:
-    """Return the numbers of the new and changed lines of each module. A rename is no change.
+    """Map each module's path to the numbers of its new and changed lines, following renames.
 
     Raises:
-        CalledProcessError: Git does not know the commit, and has said so.
+        CalledProcessError: Git does not know the commit.
     """
     modules = [f"{folder}/*.py" for folder in CORE]
     command = ["git", "diff", "--unified=0", "--find-renames", "--no-prefix", commit, "--"]

@@ -62,8 +62,8 @@ from pegel_controller.metadata.image import INTERNAL_TOPICS
 # A batch is a view of the buffer in which it was received, so it keeps that whole buffer in memory.
 # The batch is therefore copied if the buffer is this many times larger than the batch.
 _PINNED_FACTOR: Final = 4
-# A follower copies no part of a response that has this many bytes. The response's other parts
-# normally go into the same cache, so a copy would free no memory.
+# A follower keeps batches without a copy if they total at least this many bytes. The rest of their
+# response normally goes into the same cache, so a copy would free no memory.
 _LARGE_PART_BYTES: Final = 256 << 10
 # Large responses are normally sent from their files. Once ``MAX_SENDING_FILES`` files are open for
 # that purpose, further reads go into memory instead. Such reads are limited to this many bytes per

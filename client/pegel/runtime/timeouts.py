@@ -13,10 +13,10 @@ T = TypeVar("T")
 
 
 class _CorrectedTimeout(asyncio.Timeout):  # type: ignore[misc]
-    """Raises TimeoutError also in a task that is cleaning up after a cancellation.
+    """Works around a bug of ``asyncio.timeout`` before Python 3.11.3; Debian 12 has 3.11.2.
 
-    There, Python raises CancelledError before version 3.11.3, which ends the clean-up. Debian 12
-    has 3.11.2.
+    If a limit expires in a task that was cancelled earlier, those versions raise CancelledError
+    instead of TimeoutError. The task then skips the rest of its clean-up.
     """
 
     async def __aenter__(self) -> _CorrectedTimeout:
@@ -40,7 +40,7 @@ _Timeout = _CorrectedTimeout if sys.version_info < (3, 11, 3) else asyncio.Timeo
 
 
 def time_limit(seconds: float | None) -> asyncio.Timeout:
-    """Like ``asyncio.timeout``, but the same on all supported versions of Python."""
+    """Replaces ``asyncio.timeout``, which misbehaves in cancelled tasks before Python 3.11.3."""
     return _Timeout(None if seconds is None else asyncio.get_running_loop().time() + seconds)
 
 
@@ -50,7 +50,7 @@ def time_limit_at(deadline: float | None) -> asyncio.Timeout:
 
 
 def cancellations() -> int:
-    """Return how often the current task has been asked to end."""
+    """Return the current task's number of pending cancellations, or 0 outside a task."""
     task = asyncio.current_task()
     return 0 if task is None else task.cancelling()
 
