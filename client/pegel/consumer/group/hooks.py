@@ -14,7 +14,7 @@ from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.runtime.caller import Caller, acting_for, current_caller, running_callback
 from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.timeouts import cancellations, time_limit
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
@@ -88,9 +88,7 @@ class ReaderWork:
 
     async def call_hook(self, name: str, hook: Hook, partitions: Sequence[TopicPartition]) -> None:
         """Call a hook, and raise its error in a form that the reader's loop cannot miss."""
-        task = asyncio.current_task()
-        assert task is not None
-        cancellations = task.cancelling()
+        earlier = cancellations()
         try:
             with running_callback():
                 result = hook(list(partitions))
@@ -99,7 +97,7 @@ class ReaderWork:
                     is_read = isinstance(self._runner, asyncio.Task)
                     await (self._to_its_end(name, result) if is_read else result)
         except (asyncio.CancelledError, StopIteration, StopAsyncIteration) as error:
-            if task.cancelling() > cancellations:
+            if cancellations() > earlier:
                 _log.warning("%s was cancelled together with the call that ran it", name)
                 raise
             # Raised as they are, these would end the reader's loop without a word.
