@@ -323,3 +323,65 @@ async def test_segments_never_exceed_the_file_size_limit_of_the_process() -> Non
     assert len(log.segments) > 3
     assert max(len(node.data) for node in harness.disk.files.values()) <= 500
     await manager.close()
+
+
+async def outrun_saves(
+    harness: Harness, room: int, resumed: list[bool]
+) -> tuple[LogManager, PartitionLog]:
+    """Hold the saves back, and append until a producer has to wait, or 400 KB are written."""
+    manager = await harness.manager(config(segment_bytes=15_000))
+    log = manager.create("t", 0, TOPIC_ID)
+    await drain()
+    harness.disk.capacity = room
+    manager.directories[0].space.look()
+    await drain()
+    harness.queues.named("log-background").hold()
+    while log.size_bytes < 400_000 and not manager.await_room(lambda: resumed.append(True)):
+        log.append_as_leader(batch(size=10_000), 0, NOW)
+        await drain()
+    return manager, log
+
+
+async def test_producers_wait_for_slow_saves_before_a_small_disk_is_full() -> None:
+    harness, resumed = Harness(), []
+    manager, log = await outrun_saves(harness, 1_000_000, resumed)
+    assert 150_000 < log.size_bytes < 250_000
+    assert not resumed
+    assert not manager.is_full
+    harness.queues.named("log-background").release()
+    await until(lambda: resumed)
+    await settle(log)
+    assert not manager.await_room(resumed.clear)
+    await manager.close()
+
+
+async def test_slow_saves_do_not_hold_producers_up_on_a_large_disk() -> None:
+    harness = Harness()
+    manager, log = await outrun_saves(harness, 100_000_000, [])
+    assert log.size_bytes >= 400_000
+    harness.queues.named("log-background").release()
+    await manager.close()
+
+
+async def test_producers_that_wait_for_saves_learn_that_the_disk_is_full() -> None:
+    harness, resumed = Harness(), []
+    manager, log = await outrun_saves(harness, 1_000_000, resumed)
+    use_up(harness)
+    harness.queues.named("log-background").release()
+    await until(lambda: resumed)
+    assert not manager.await_room(resumed.clear)
+    with pytest.raises(NoRoomError):
+        log.append_as_leader(batch(), 0, NOW)
+    harness.disk.capacity = None
+    await manager.close()
+
+
+async def test_the_saves_of_a_deleted_log_hold_no_producer_up() -> None:
+    harness, resumed = Harness(), []
+    manager, _ = await outrun_saves(harness, 1_000_000, resumed)
+    deleted = manager.delete("t", 0)
+    harness.queues.named("log-background").release()
+    await deleted
+    await until(lambda: resumed)
+    assert manager.directories[0]._unsaved_bytes == 0
+    await manager.close()

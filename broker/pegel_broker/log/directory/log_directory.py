@@ -55,6 +55,10 @@ MAX_UNWRITTEN_BYTES = 64 << 20
 # With more unwritten bytes than this, the broker stops reading from producers' connections. Nothing
 # else slows down a client that uses acks=0.
 CROWDED_BYTES = 16 << 20
+# The broker also stops reading while the bytes that queued saves have to sync exceed this share of
+# the space that is left for clients. Retention removes files in the same queue, and passes through
+# it twice. So producers that outrun the syncs would fill a small disk with expired segments.
+UNSAVED_SHARE = 0.25
 # The size of the cache that keeps batches in memory after they are written. The cache serves
 # followers and consumers that read at the log end. A client may have five requests of a megabyte in
 # flight. With a smaller cache, followers would have to read those batches back from the file.
@@ -219,6 +223,7 @@ class LogDirectory:
         self.offline: str | None = None
         self.stats = LogStats()
         self.unwritten_bytes = 0
+        self._unsaved_bytes = 0  # what the saves in the background queue have to sync
         self.room = DiskReserve(reserve)
         self.reserved_space = ReservedSpace(world.disk, path)
         self._watched = {
@@ -273,15 +278,29 @@ class LogDirectory:
     # --- writes ---
 
     def await_room(self, resume: Callable[[], None]) -> bool:
-        """If the disk has fallen too far behind with writes, register ``resume`` and return True.
+        """If the disk has fallen too far behind, register ``resume`` and return True.
 
         The caller should then stop reading from clients. ``resume`` is called once, when the disk
         has caught up or the directory has failed.
         """
-        if self.unwritten_bytes <= CROWDED_BYTES or self.offline is not None:
+        if not self._is_behind(CROWDED_BYTES) or self.offline is not None:
             return False
         self._awaiting_room.append(resume)
         return True
+
+    def _is_behind(self, unwritten_max: int) -> bool:
+        # On a full disk, ``spare`` is negative: producers are refused, and need not wait.
+        has_long_saves = 0 <= UNSAVED_SHARE * self.room.spare < self._unsaved_bytes
+        return has_long_saves or self.unwritten_bytes > unwritten_max
+
+    def count_unsaved(self, size: int) -> None:
+        """Count the bytes of a save that is queued, or with a negative ``size``, that is done."""
+        self._unsaved_bytes += size
+        self._resume_if_caught_up()
+
+    def _resume_if_caught_up(self) -> None:
+        if self._awaiting_room and not self._is_behind(CROWDED_BYTES // 2):
+            self._make_room()
 
     def _make_room(self) -> None:
         waiting, self._awaiting_room = self._awaiting_room, []
@@ -430,16 +449,14 @@ class LogDirectory:
                 _log.exception("a callback after a write failed")
         if self._cached_bytes > TAIL_CACHE_BYTES:
             self._drop_cached()
-        if self._awaiting_room:
-            self.give_back(0)
+        self._resume_if_caught_up()
         if self._dirty and self._scheduled is None:
             self._submit()
 
     def give_back(self, size: int) -> None:
         """Stop counting ``size`` bytes as waiting for the disk, because they were discarded."""
         self.unwritten_bytes -= size
-        if self._awaiting_room and self.unwritten_bytes <= CROWDED_BYTES // 2:
-            self._make_room()
+        self._resume_if_caught_up()
 
     def _drop_cached(self) -> None:
         cached = self._cached
@@ -496,6 +513,7 @@ class LogDirectory:
         """
         if lacks_room(error):
             self.space.on_no_room()
+            self._resume_if_caught_up()
         else:
             self.handles.drop_older_half()
 

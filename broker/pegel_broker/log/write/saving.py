@@ -234,6 +234,7 @@ class LogSaver:
             # Write the leader epochs before the save, because recovery rebuilds only the epochs
             # that begin after the last save.
             self._checkpoints.write_epochs(state)
+            directory.count_unsaved(point.tail_bytes)
             directory.run_phases(
                 state.folder, partial(self._write, point), partial(self._saved, point)
             )
@@ -256,6 +257,7 @@ class LogSaver:
 
     def _saved(self, point: SavePoint, packed: FrozenProducers | None) -> None:
         state = self._state
+        self._checkpoints.directory.count_unsaved(-point.tail_bytes)
         if packed is None or state.deleted:
             return
         state.producers.store.adopt(packed)
