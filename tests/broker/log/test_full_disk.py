@@ -376,6 +376,23 @@ async def test_producers_that_wait_for_saves_learn_that_the_disk_is_full() -> No
     await manager.close()
 
 
+async def test_producers_do_not_wait_for_saves_that_a_busy_file_blocks() -> None:
+    def refuse(_call: str, path: str) -> None:
+        if "index" in path:
+            raise OSError(errno.EBUSY, "Device or resource busy", path)
+
+    harness, resumed = Harness(), []
+    manager, log = await outrun_saves(harness, 1_000_000, resumed)
+    harness.disk.fault = refuse
+    harness.queues.named("log-background").release()
+    await until(lambda: resumed)
+    assert manager.directories[0].space.waiting_queues
+    assert not manager.await_room(resumed.clear)
+    log.append_as_leader(batch(), 0, NOW)
+    harness.disk.fault = None
+    await manager.close()
+
+
 async def test_the_saves_of_a_deleted_log_hold_no_producer_up() -> None:
     harness, resumed = Harness(), []
     manager, _ = await outrun_saves(harness, 1_000_000, resumed)

@@ -55,9 +55,9 @@ MAX_UNWRITTEN_BYTES = 64 << 20
 # With more unwritten bytes than this, the broker stops reading from producers' connections. Nothing
 # else slows down a client that uses acks=0.
 CROWDED_BYTES = 16 << 20
-# The broker also stops reading while the bytes that queued saves have to sync exceed this share of
-# the space that is left for clients. Retention removes files in the same queue, and passes through
-# it twice. So producers that outrun the syncs would fill a small disk with expired segments.
+# The broker also stops reading while the records whose saves are queued exceed this share of the
+# space that is left for clients. Retention removes files in the same queue, and passes through it
+# twice. So producers that outrun the saves would fill a small disk with expired segments.
 UNSAVED_SHARE = 0.25
 # The size of the cache that keeps batches in memory after they are written. The cache serves
 # followers and consumers that read at the log end. A client may have five requests of a megabyte in
@@ -223,7 +223,7 @@ class LogDirectory:
         self.offline: str | None = None
         self.stats = LogStats()
         self.unwritten_bytes = 0
-        self._unsaved_bytes = 0  # what the saves in the background queue have to sync
+        self._unsaved_bytes = 0  # of the records whose saves are in the background queue
         self.room = DiskReserve(reserve)
         self.reserved_space = ReservedSpace(world.disk, path)
         self._watched = {
@@ -289,9 +289,12 @@ class LogDirectory:
         return True
 
     def _is_behind(self, unwritten_max: int) -> bool:
-        # On a full disk, ``spare`` is negative: producers are refused, and need not wait.
-        has_long_saves = 0 <= UNSAVED_SHARE * self.room.spare < self._unsaved_bytes
-        return has_long_saves or self.unwritten_bytes > unwritten_max
+        if self.unwritten_bytes > unwritten_max:
+            return True
+        # Producers do not wait if they will be refused anyway, or if a shortage blocks the saves.
+        if self.room.refuses_clients or self.space.waiting_queues:
+            return False
+        return self._unsaved_bytes > UNSAVED_SHARE * max(self.room.spare, 0)
 
     def count_unsaved(self, size: int) -> None:
         """Count the bytes of a save that is queued, or with a negative ``size``, that is done."""
@@ -504,6 +507,7 @@ class LogDirectory:
             _log.warning("%s: %s; will try again", self.path, error)
         self.space.waiting_queues.add(queue)
         self.on_shortage(error)
+        self._resume_if_caught_up()
 
     def on_shortage(self, error: BaseException) -> None:
         """Handle an ``error`` that reports a shortage, by freeing some of the scarce resource.
@@ -513,7 +517,6 @@ class LogDirectory:
         """
         if lacks_room(error):
             self.space.on_no_room()
-            self._resume_if_caught_up()
         else:
             self.handles.drop_older_half()
 
