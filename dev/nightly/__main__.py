@@ -53,7 +53,10 @@ def main(
     results = run([part for _, part in chosen], options.logs, may_skip=may_skip)
     print(table(results))
     verdicts = {result.verdict for result in results}
-    if Verdict.FAILED in verdicts or verdicts == {Verdict.SKIPPED}:
+    if verdicts == {Verdict.SKIPPED}:
+        print("Error: no part could run on this machine", file=sys.stderr)
+        return 1
+    if Verdict.FAILED in verdicts:
         return 1
     return INTERRUPTED if Verdict.INTERRUPTED in verdicts else 0
 

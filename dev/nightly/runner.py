@@ -11,7 +11,7 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from itertools import takewhile
 from pathlib import Path
@@ -26,11 +26,14 @@ from pegel.testing import ClusterError
 CLEANUP_SECONDS = 120.0
 # These variables are meant for the `make` that has started the run, not for those that parts start.
 _OF_MAKE = ("ARGS", "MAKEFLAGS", "MFLAGS")
+_SKIPPED = "skipped: "
 
 
 @dataclass(frozen=True)
 class Part:
     """A command that passes if it exits with 0 within ``minutes``.
+
+    A command that finds out by itself that it cannot run prints a line "skipped: REASON".
 
     Attributes:
         command: written as in the shell, so ``NAME=VALUE`` may precede it. It is a tool of
@@ -102,11 +105,13 @@ def run(parts: Sequence[Part], logs: Path, *, may_skip: bool) -> list[Result]:
         for number, part in enumerate(parts, 1):
             began, log = time.monotonic(), logs / f"{part.name}.log"
             if missing := lacking(part):
-                verdict = Verdict.SKIPPED if may_skip else Verdict.FAILED
-                results.append(Result(part.name, verdict, f"needs {', '.join(missing)}"))
+                result = Result(part.name, Verdict.SKIPPED, f"needs {', '.join(missing)}")
             else:
                 print(f"[{number}/{len(parts)}] {part.name}: writing to {log}", flush=True)
-                results.append(_run_part(part, log))
+                result = _run_part(part, log)
+            if result.verdict is Verdict.SKIPPED and not may_skip:
+                result = replace(result, verdict=Verdict.FAILED)
+            results.append(result)
             print(f"[{number}/{len(parts)}] {part.name}: {results[-1]}", flush=True)
     if left := parts[len(results) :]:
         results.append(Result(left[0].name, Verdict.INTERRUPTED, "", time.monotonic() - began))
@@ -137,10 +142,12 @@ def _run_part(part: Part, log: Path) -> Result:
         finally:
             _end(process)
     seconds = time.monotonic() - began
-    with log.open(errors="replace") as lines:
-        skipped = [line.rstrip() for line in lines if line.startswith("SKIPPED ")]
+    lines = log.read_text(errors="replace").splitlines()
+    skipped = [line for line in lines if line.startswith("SKIPPED ")]
     if problem:
         return Result(part.name, Verdict.FAILED, f"{problem}; see {log}", seconds, skipped)
+    if reason := next((line for line in lines if line.startswith(_SKIPPED)), ""):
+        return Result(part.name, Verdict.SKIPPED, reason.removeprefix(_SKIPPED), seconds)
     return Result(part.name, Verdict.PASSED, "", seconds, skipped)
 
 
@@ -163,15 +170,15 @@ def _restoring(names: Sequence[str]) -> Iterator[None]:
     with TemporaryDirectory() as folder:
         copies = {Path(name): Path(folder, str(number)) for number, name in enumerate(names)}
         for path, copy in copies.items():
-            _replace(copy, path)
+            _overwrite(copy, path)
         try:
             yield
         finally:
             for path, copy in copies.items():
-                _replace(path, copy)
+                _overwrite(path, copy)
 
 
-def _replace(target: Path, source: Path) -> None:
+def _overwrite(target: Path, source: Path) -> None:
     if target.is_dir():
         shutil.rmtree(target)
     if source.is_dir():

@@ -151,6 +151,8 @@ def main() -> int:
         for name in OUTSIDE_RAFT
         if not options.names or any(part in name for part in options.names)
     ]
+    if not names:
+        parser.error(f"no safeguard has {options.names[0]!r} in its name")
     context = multiprocessing.get_context("spawn")
     missed = by_seeds = by_tests = 0
     with context.Pool(options.processes, maxtasksperchild=1) as pool:

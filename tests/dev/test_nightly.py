@@ -71,6 +71,17 @@ def test_what_is_skipped_is_named_with_its_reason(run, tmp_path, monkeypatch):
     assert not (tmp_path / "ran").exists()
 
 
+def test_a_part_that_skips_itself_has_not_passed(run, monkeypatch):
+    shy, counting = (
+        part("shy", "echo 'skipped: it needs a history'"),
+        part("n", "echo 0 skipped: a"),
+    )
+    code, results, _ = run(shy, counting)
+    assert (code, results) == (0, {"shy": "skipped: it needs a history", "n": "passed"})
+    monkeypatch.setenv(VARIABLE, "1")
+    assert run(shy, counting)[:2] == (1, {"shy": "FAILED: it needs a history", "n": "passed"})
+
+
 def test_parts_and_groups_can_be_chosen(run, tmp_path):
     groups = {"one": [part("a"), part("b")], "two": [part("c"), part("d")]}
     assert list(run(arguments=["two", "a"], **groups)[1]) == ["a", "c", "d"]

@@ -1,5 +1,6 @@
 """Each test is in one tier, and a tier runs each tool and each campaign."""
 
+import fnmatch
 import itertools
 import re
 import shlex
@@ -29,12 +30,10 @@ RUN_BY_TESTS = {
     "simulate-raft": "controller/raft/simulated/test_simulator.py",
     "sinks": "system/campaigns/test_sinks.py",
 }
-# Other campaigns start these programs, and ``test_campaign.py`` of the mirror runs ``verdicts``.
+# Other campaigns start these programs. Tests run ``mirror.verdicts`` and the figures.
 STARTED_ELSEWHERE = {
-    "exactly_once.loops",
-    "mirror.verdicts",
-    "ordinary_life.consumer",
-    "sinks.loops",
+    "campaigns": {"exactly_once.loops", "mirror.verdicts", "ordinary_life.consumer", "sinks.loops"},
+    "measure": {"figures", "figures.publish"},
 }
 
 
@@ -103,6 +102,20 @@ def test_no_setting_hides_a_test_from_the_tiers():
     ]
 
 
+def test_pytest_collects_each_file_with_tests(pytestconfig):
+    ignored = pytestconfig.getini("norecursedirs")
+    samples = ROOT / "tests/client/testing/suite"  # Other tests run these as a user's tests.
+    for file in (ROOT / "tests").rglob("*.py"):
+        if samples in file.parent.parents:
+            continue
+        if re.search(r"^(async )?def test_|^class Test", file.read_text(), re.MULTILINE):
+            folders = file.relative_to(ROOT).parent.parts
+            assert file.name.startswith("test_"), file
+            assert not [one for pattern in ignored for one in fnmatch.filter(folders, pattern)], (
+                file
+            )
+
+
 def test_each_tool_has_a_run():
     assert {name for name, _, _ in _runs()} | RUN_BY_TESTS.keys() == TOOLS.keys()
 
@@ -113,8 +126,9 @@ def test_the_named_test_uses_its_tool(name):
     assert TOOLS[name].commands({})[-1][0] in source.replace(" import ", ".")
 
 
-def test_each_campaign_has_a_run():
-    folder = ROOT / "dev/campaigns"
+@pytest.mark.parametrize("package", STARTED_ELSEWHERE)
+def test_each_campaign_and_measurement_has_a_run(package):
+    folder = ROOT / "dev" / package
     programs = {
         ".".join(file.relative_to(folder).with_suffix("").parts).removesuffix(".__main__")
         for file in folder.rglob("*.py")
@@ -122,7 +136,8 @@ def test_each_campaign_has_a_run():
     }
     runs = [*_runs(), *((name, {}, []) for name in RUN_BY_TESTS)]
     modules = {step[0] for name, variables, _ in runs for step in TOOLS[name].commands(variables)}
-    assert {one for one in programs if f"dev.campaigns.{one}" not in modules} == STARTED_ELSEWHERE
+    without_run = {one for one in programs if f"dev.{package}.{one}" not in modules}
+    assert without_run == STARTED_ELSEWHERE[package]
 
 
 def test_parts_have_distinct_names_and_name_files_that_exist():
