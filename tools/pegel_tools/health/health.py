@@ -417,12 +417,13 @@ def _silent_controllers(quorum: QuorumDescription, here: LocalNodes) -> list[Pro
     answer = "does not respond" if len(silent) == 1 else "do not respond"
     nodes = [v.node_id for v in silent]
     start = restart(nodes, here.way_back) or "start it again"
+    command = f"pegel cluster replace {nodes[0] if len(nodes) == 1 else 'ID'}"
     return [
         Problem(
             Health.DEGRADED,
             f"controller {names} {answer}: {voters - len(silent)} of {voters} voters are left, "
             f"and {outlook}",
-            f"{start}, or replace it as a voter (pegel cluster quorum add, then remove)",
+            f"{start}, or give its vote to a spare controller ({command})",
             "controllers silent",
             {
                 "controllers": nodes,

@@ -542,7 +542,8 @@ def show_plan(
     if not planned.moves:
         echo("nothing else can be moved now" if rebuilds else "balanced: nothing to move")
         return
-    shown = planned.moves if show_all else planned.moves[:ROWS_SHOWN]
+    moves = sorted(planned.moves, key=lambda move: move.partition.topic.startswith("__"))
+    shown = moves if show_all else moves[:ROWS_SHOWN]
     rows = [
         [m.partition, _diff(m), size_text(m.bytes_to_copy) if m.added else "", "; ".join(m.reasons)]
         for m in shown
