@@ -171,7 +171,7 @@ def kubernetes(output: Path, sync: bool | None, **options: str | int | None) -> 
     of its server.properties. Other options, keys, passwords and your own settings stay.
 
     \b
-    pegel deploy kubernetes --image registry.example/pegel:0.7.0 --sync
+    pegel deploy kubernetes --image registry.example/pegel:VERSION --sync
     kubectl apply --kustomize pegel-kubernetes
     """
     given = {name: value for name, value in options.items() if value is not None}

@@ -197,3 +197,15 @@ def test_a_reassignment_is_throttled_too_much(trial: Trial, stage: Scene) -> Non
     trial.look()
     trial.do("pegel cluster moves")
     trial.clears()
+
+
+@tries("PegelReassignmentStuck", do={"pegel cluster moves --cancel": "cancelled"})
+def test_a_stuck_reassignment_is_given_up(trial: Trial, stage: Scene) -> None:
+    trial.on(stage)
+    trial.names(stage.another())
+    trial.run("pegel topics create stuck --partitions 1 --replication 1")
+    trial.run("seq 3000000 | pegel produce stuck")
+    trial.run("pegel topics alter stuck --replication 2 --limit 1B/s > /dev/null 2>&1 &")
+    trial.fires()
+    trial.do("pegel cluster moves")
+    trial.clears()
