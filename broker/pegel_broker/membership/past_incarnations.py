@@ -41,6 +41,11 @@ def on_start(disk: Disk, log_dir: str, own: UUID) -> tuple[UUID, ...]:
     return known
 
 
+def is_damaged(disk: Disk, log_dir: str) -> bool:
+    """Whether the list is unreadable, so that nobody can tell if the directory is an old copy."""
+    return disk.exists(f"{log_dir}/{FILE}") and not _read(disk, log_dir)
+
+
 def on_registered(disk: Disk, log_dir: str, own: UUID) -> None:
     """The controller has registered this process: if there is no list yet, it can begin."""
     if own not in _read(disk, log_dir):
@@ -49,7 +54,7 @@ def on_registered(disk: Disk, log_dir: str, own: UUID) -> None:
 
 
 def _read(disk: Disk, log_dir: str) -> tuple[UUID, ...]:
-    """A file that is missing or invalid is ignored."""
+    """Return () for a file that is missing or invalid."""
     path = f"{log_dir}/{FILE}"
     try:
         if not disk.exists(path):

@@ -324,6 +324,8 @@ class BrokerPart:
         incarnation = uuid.UUID(int=world.random.getrandbits(128), version=4)
         known = past_incarnations.on_start(world.disk, self._directory.log_path, incarnation)
         logs.on_incarnation(incarnation, known[-2] if known else None)
+        # Without a boot id and a clean shutdown, the controller assumes that records may be lost.
+        is_doubtful = past_incarnations.is_damaged(world.disk, self._directory.log_path)
         host, port = self._advertised[0]
         return m.RegisterBrokerRequest(
             broker_id=config.node_id,
@@ -331,8 +333,8 @@ class BrokerPart:
             host=host,
             port=port,
             rack=config.rack,
-            boot_id=self._storage.boot_id,
-            clean_shutdown=logs.was_clean and logs.last_broker_epoch >= 0,
+            boot_id="" if is_doubtful else self._storage.boot_id,
+            clean_shutdown=logs.was_clean and logs.last_broker_epoch >= 0 and not is_doubtful,
             cluster_id=self._storage.cluster_id,
             log_dirs=tuple(sorted(logs.directory_ids.values())),
             advertised_http_port=self._http_port,

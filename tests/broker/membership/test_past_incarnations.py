@@ -3,7 +3,13 @@
 from uuid import UUID
 
 from dev.support.memory_disk import MemoryDisk
-from pegel_broker.membership.past_incarnations import FILE, KEPT_MAX, on_registered, on_start
+from pegel_broker.membership.past_incarnations import (
+    FILE,
+    KEPT_MAX,
+    is_damaged,
+    on_registered,
+    on_start,
+)
 
 ONE, OTHER, THIRD = (UUID(int=i) for i in (1, 2, 3))
 
@@ -40,10 +46,14 @@ def test_a_full_disk_does_not_keep_an_outdated_file() -> None:
     assert on_start(disk, "/logs", THIRD) == ()
 
 
-def test_a_damaged_file_says_nothing() -> None:
+def test_a_damaged_file_counts_as_damaged_until_a_process_has_registered() -> None:
     disk = _directory()
+    assert not is_damaged(disk, "/logs"), "an earlier release may have run here"
     disk.write_file(f"/logs/{FILE}", b'["no uuid"]')
     assert on_start(disk, "/logs", ONE) == ()
+    assert is_damaged(disk, "/logs")
+    on_registered(disk, "/logs", ONE)
+    assert not is_damaged(disk, "/logs")
 
 
 def test_no_wrong_bit_makes_the_directory_look_like_an_old_copy() -> None:

@@ -423,17 +423,22 @@ def test_a_node_restored_from_an_old_copy_has_no_vote_before_it_has_caught_up() 
         assert set(cluster.voters()) == {1, 2, 3}
 
 
-def test_a_broker_restored_from_an_old_copy_does_not_lead_before_it_has_caught_up() -> None:
+@pytest.mark.parametrize("node", [1, 2, 3])  # Only the first one to register can do harm.
+@pytest.mark.parametrize("is_damaged", [False, True])
+def test_a_broker_restored_from_an_old_copy_does_not_lead_before_it_has_caught_up(
+    node: int, is_damaged: bool
+) -> None:
     """After all nodes had been down, the others deleted everything that the copy lacked."""
     with story() as told:
         cluster = told.cluster
-        active = cluster.active_controller()
-        machine = next(m for n, m in cluster.nodes.items() if n not in {active, told.leader})
+        machine = cluster.nodes[node]
         told.write(b"old")
         machine.down = 1
         machine.stop()
         told.pass_time(2.0)
         copy = machine.copy_disk()
+        if is_damaged:
+            copy["/data/log/incarnations.json"] = bytes(100)
         machine.release()
         told.until_healthy()
         told.write(*(b"%d" % n for n in range(20)))

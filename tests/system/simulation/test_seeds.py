@@ -71,6 +71,8 @@ REGRESSIONS = (
     1798575956,
     # A broker that was shutting down failed at a question about a check that it had interrupted.
     1798741045,
+    # An old copy whose list of incarnations was damaged was elected; others truncated their logs.
+    103,
     # Bugs in the simulation and its rules.
     629, 900003, 601876, 840743, 912840, 913157, 1200369, 1202083, 1202281, 1301050, 1403436,
     1798561997, 1798590568, 17987890358,
