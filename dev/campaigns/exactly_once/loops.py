@@ -6,6 +6,8 @@ the client's manual recommends.
 
 from __future__ import annotations
 
+import faulthandler
+import signal
 import sys
 import time
 
@@ -119,4 +121,5 @@ def _insist(step: object) -> None:
 
 
 if __name__ == "__main__":
+    faulthandler.register(signal.SIGQUIT)  # prints the stacks and goes on, as Java does
     {"pegel": with_pegel, "librdkafka": with_librdkafka}[sys.argv[1]](sys.argv[2])

@@ -6,6 +6,7 @@ The input is never far ahead of the output, so a slow machine makes a run smalle
 from __future__ import annotations
 
 import itertools
+import signal
 import statistics
 import threading
 import time
@@ -16,6 +17,7 @@ from pathlib import Path
 
 import pegel
 from dev.campaigns.exactly_once.applications import Application
+from dev.campaigns.exactly_once.state import cluster_state
 from dev.campaigns.runner import Program, bring_back, say, until
 from dev.support.background import in_background
 from dev.support.losses import grouped, losses, read_committed
@@ -23,7 +25,7 @@ from dev.support.writer import Record, Writer
 from pegel.admin.types import TransactionListing
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime.plurals import counted
-from pegel.testing import LocalCluster
+from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.chaos.wakeups import missed_wakeups
 
 PARTITIONS = 3
@@ -63,6 +65,7 @@ class Run:
         self._output: dict[str, list[pegel.ConsumerRecord]] = {
             topic: [] for topic in application.expected([])
         }
+        self._partitions = [(topic, n) for topic in self._output for n in range(PARTITIONS)]
         self._first_topic = min(self._output)
         self._background_checks: list[Callable[[], None]] = []
 
@@ -121,9 +124,8 @@ class Run:
             yield [Record("lines", count % _SOURCES % PARTITIONS, line, key), *pair]
 
     def _follow(self, stopped: threading.Event) -> None:
-        partitions = [(topic, n) for topic in self._output for n in range(PARTITIONS)]
         with self._client.consumer(
-            partitions=partitions, offset_reset="earliest", isolation="read_committed"
+            partitions=self._partitions, offset_reset="earliest", isolation="read_committed"
         ) as consumer:
             while not stopped.is_set():
                 with suppress(pegel.ConnectionFailedError):
@@ -177,7 +179,28 @@ class Run:
                 self._program.restart()
             return condition()
 
-        until(supervise_and_look, what)
+        try:
+            until(supervise_and_look, what)
+        except ClusterError as error:
+            raise ClusterError("\n  ".join([str(error), *self._state()])) from error
+
+    def _state(self) -> list[str]:
+        """What tells a fault of the brokers from one of the application or of this run."""
+        self._program.process.send_signal(signal.SIGQUIT)
+        dead = [node for node in self._cluster.nodes if not self._cluster.is_running(node)]
+        out, expected = self._output_count(), self._expected_count()
+        last = {
+            f"{one.topic}-{one.partition}": one.offset
+            for records in self._output.values()
+            for one in list(records)
+        }
+        return [
+            f"{len(self._lines):,} lines in, {out:,} of {expected:,} records out",
+            f"last offsets read: {last}",
+            f"dead nodes: {dead}",
+            *cluster_state(self._cluster.bootstrap, self._application.group, self._partitions),
+            f"the stacks of {self._program} are at the end of {self._program.log}",
+        ]
 
     def _is_purged(self, topic: str) -> bool:
         with self._client.consumer(partitions=[(topic, n) for n in range(PARTITIONS)]) as consumer:
