@@ -19,6 +19,9 @@ NAME = "copying"
 STEP_S = 10.0
 SESSION_MS = 6000
 MOST = 200  # lines in one transaction
+# By default, librdkafka 2.16 drops all brokers once it has lost its connection to each, and then
+# producers and consumers may never recover: see docs/reference/clients.md.
+_KEEP_BROKERS = {"metadata.recovery.strategy": "none"}
 
 
 def with_pegel(bootstrap: str) -> None:
@@ -56,6 +59,7 @@ def with_librdkafka(bootstrap: str) -> None:
         {
             "bootstrap.servers": bootstrap,
             "transactional.id": NAME,
+            **_KEEP_BROKERS,
             "log_level": 0,
         }
     )
@@ -68,6 +72,7 @@ def with_librdkafka(bootstrap: str) -> None:
             "auto.offset.reset": "earliest",
             "log_level": 0,
             "session.timeout.ms": SESSION_MS,
+            **_KEEP_BROKERS,
         }
     )
     _insist(lambda: producer.init_transactions(STEP_S))
