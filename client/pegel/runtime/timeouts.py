@@ -31,8 +31,9 @@ class _CorrectedTimeout(asyncio.Timeout):  # type: ignore[misc]
         trace: TracebackType | None,
     ) -> None:
         await super().__aexit__(kind, error, trace)
-        is_cancelled_again = cancellations() > self._earlier_cancellations
-        if kind is asyncio.CancelledError and self.expired() and not is_cancelled_again:
+        if kind is not asyncio.CancelledError or not self.expired():
+            return  # No loop runs if the garbage collector is closing an abandoned coroutine.
+        if cancellations() <= self._earlier_cancellations:
             raise TimeoutError from error
 
 

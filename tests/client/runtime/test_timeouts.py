@@ -8,6 +8,7 @@ from contextlib import suppress
 
 import pytest
 
+from pegel.runtime import timeouts
 from pegel.runtime.timeouts import BroadcastEvent, shielded, time_limit, unless, within
 
 
@@ -108,3 +109,17 @@ async def test_a_limit_in_a_cancelled_task_ends_only_its_own_block(is_cancelled_
     await asyncio.wait([task := asyncio.create_task(clean_up())])
     assert task.cancelled()
     assert bool(went_on) != is_cancelled_again
+
+
+def test_a_coroutine_within_a_limit_can_be_closed_after_its_loop() -> None:
+    async def wait() -> None:
+        async with timeouts._CorrectedTimeout(None):
+            await asyncio.sleep(0)
+
+    async def begin() -> None:
+        abandoned.send(None)
+
+    abandoned = wait()
+    asyncio.run(begin())
+    abandoned.close()
+    assert abandoned.cr_frame is None
