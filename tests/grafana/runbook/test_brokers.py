@@ -182,17 +182,21 @@ def test_a_dedicated_controller_is_down(trial: Trial, tmp_path: Path) -> None:
         trial.clears()
 
 
+def start_a_stuck_move(trial: Trial, stage: Scene) -> None:
+    trial.on(stage)
+    trial.names(stage.another())
+    trial.run("pegel topics create slow --partitions 1 --replication 1")
+    trial.run("seq 3000000 | pegel produce slow")
+    trial.run("pegel topics alter slow --replication 2 --limit 1B/s > /dev/null 2>&1 &")
+
+
 @tries(
     "PegelReassignmentStuck",
     look={"pegel cluster moves": "copies at most 1 B/s", "pegel cluster health": "^healthy"},
     do={"pegel cluster moves --no-limit": "moves are not limited"},
 )
 def test_a_reassignment_is_throttled_too_much(trial: Trial, stage: Scene) -> None:
-    trial.on(stage)
-    trial.names(stage.another())
-    trial.run("pegel topics create slow --partitions 1 --replication 1")
-    trial.run("seq 3000000 | pegel produce slow")
-    trial.run("pegel topics alter slow --replication 2 --limit 1B/s > /dev/null 2>&1 &")
+    start_a_stuck_move(trial, stage)
     trial.fires()
     trial.look()
     trial.do("pegel cluster moves")
@@ -201,11 +205,7 @@ def test_a_reassignment_is_throttled_too_much(trial: Trial, stage: Scene) -> Non
 
 @tries("PegelReassignmentStuck", do={"pegel cluster moves --cancel": "cancelled"})
 def test_a_stuck_reassignment_is_given_up(trial: Trial, stage: Scene) -> None:
-    trial.on(stage)
-    trial.names(stage.another())
-    trial.run("pegel topics create stuck --partitions 1 --replication 1")
-    trial.run("seq 3000000 | pegel produce stuck")
-    trial.run("pegel topics alter stuck --replication 2 --limit 1B/s > /dev/null 2>&1 &")
+    start_a_stuck_move(trial, stage)
     trial.fires()
     trial.do("pegel cluster moves")
     trial.clears()
