@@ -85,7 +85,7 @@ def main() -> int:
         if sys.platform != "linux" or os.getuid() != 0:
             parser.error("the sandbox needs root on Linux")
         sandbox = str(Path(__file__).with_name("sandbox.sh"))
-        # Each commit selects other modules, so it cannot reuse the coverage of another run.
+        # The saved coverage is for one set of modules, so each --since gets its own folder.
         results = Path(options.results, f"since-{options.since}" if options.since else "")
         os.execvp("sh", ["sh", sandbox, results, sys.executable, *sys.orig_argv[1:]])
 

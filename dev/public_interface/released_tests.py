@@ -34,7 +34,7 @@ _STARTS_NODES = "dev.support.node."
 _NOT_PRIVATE = {"_asdict", "_exit", "_fields", "_replace"}
 # Tests that expect a result which has been changed on purpose since, each with the reason.
 OUTDATED: dict[str, str] = {}
-# Files of the release that are wrong, each with the reason. Today's files take their place.
+# The release's test files and helpers that are replaced by today's, each with the reason.
 REPLACED: dict[str, str] = {
     "tests/system/process/test_transactions.py": "a slow restart lets its service use up the input",
 }

@@ -42,7 +42,7 @@ def on_start(disk: Disk, log_dir: str, own: UUID) -> tuple[UUID, ...]:
 
 
 def is_damaged(disk: Disk, log_dir: str) -> bool:
-    """Whether the list is unreadable, so that nobody can tell if the directory is an old copy."""
+    """Whether the file exists but is unreadable. The directory may then be an old copy."""
     return disk.exists(f"{log_dir}/{FILE}") and not _read(disk, log_dir)
 
 
@@ -54,7 +54,7 @@ def on_registered(disk: Disk, log_dir: str, own: UUID) -> None:
 
 
 def _read(disk: Disk, log_dir: str) -> tuple[UUID, ...]:
-    """Return () for a file that is missing or invalid."""
+    """Return the stored ids, or none if the file is missing or invalid."""
     path = f"{log_dir}/{FILE}"
     try:
         if not disk.exists(path):

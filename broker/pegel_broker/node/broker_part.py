@@ -324,7 +324,8 @@ class BrokerPart:
         incarnation = uuid.UUID(int=world.random.getrandbits(128), version=4)
         known = past_incarnations.on_start(world.disk, self._directory.log_path, incarnation)
         logs.on_incarnation(incarnation, known[-2] if known else None)
-        # Without a boot id and a clean shutdown, the controller assumes that records may be lost.
+        # A directory that may be an old copy reports neither a boot id nor a clean shutdown. The
+        # controller then treats this start like one after a power cut.
         is_doubtful = past_incarnations.is_damaged(world.disk, self._directory.log_path)
         host, port = self._advertised[0]
         return m.RegisterBrokerRequest(

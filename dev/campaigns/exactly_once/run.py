@@ -185,7 +185,7 @@ class Run:
             raise ClusterError("\n  ".join([str(error), *self._state()])) from error
 
     def _state(self) -> list[str]:
-        """What tells a fault of the brokers from one of the application or of this run."""
+        """Describe a stalled run, to show whether the brokers or a client are at fault."""
         self._program.process.send_signal(signal.SIGQUIT)
         dead = [node for node in self._cluster.nodes if not self._cluster.is_running(node)]
         out, expected = self._output_count(), self._expected_count()

@@ -12,7 +12,7 @@ _TIMEOUT = 10.0
 
 
 def cluster_state(bootstrap: str, group: str, partitions: Sequence[tuple[str, int]]) -> list[str]:
-    """One line for each question. A new client asks, since the run's own may be what is stuck."""
+    """Describe the cluster in a few lines. This uses a new client, as the run's may be stuck."""
     with pegel.Client(bootstrap) as client:
         admin = client.admin
 

@@ -278,7 +278,7 @@ class LogDirectory:
     # --- writes ---
 
     def await_room(self, resume: Callable[[], None]) -> bool:
-        """If the disk has fallen too far behind, register ``resume`` and return True.
+        """If too many writes or saves are queued, register ``resume`` and return True.
 
         The caller should then stop reading from clients. ``resume`` is called once, when the disk
         has caught up or the directory has failed.
@@ -291,13 +291,14 @@ class LogDirectory:
     def _is_behind(self, unwritten_max: int) -> bool:
         if self.unwritten_bytes > unwritten_max:
             return True
-        # Producers do not wait if they will be refused anyway, or if a shortage blocks the saves.
+        # Waiting for saves is pointless on a full disk, which refuses producers anyway. It could
+        # also last forever while a queue is retrying, for example because a file is busy.
         if self.room.refuses_clients or self.space.waiting_queues:
             return False
         return self._unsaved_bytes > UNSAVED_SHARE * max(self.room.spare, 0)
 
     def count_unsaved(self, size: int) -> None:
-        """Count the bytes of a save that is queued, or with a negative ``size``, that is done."""
+        """Add the bytes of a newly queued save. Pass the negative size when the save is done."""
         self._unsaved_bytes += size
         self._resume_if_caught_up()
 

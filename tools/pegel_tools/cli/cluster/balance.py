@@ -381,7 +381,8 @@ async def _show_moves(
         await asyncio.sleep(_RATE_SECONDS)
         later = await replica_sizes(client.admin, timeout)
         copies = {(*move.partition, broker) for move in found for broker in move.adding}
-        # Count only copies with two readings, or a restarted broker's whole copy would look new.
+        # Use only replicas whose size was reported both times. Otherwise all the bytes of a broker
+        # that has just come back would count as copied within the interval.
         measured = copies & sizes.keys() & later.keys()
         rate = sum(max(0, later[copy] - sizes[copy]) for copy in measured) / _RATE_SECONDS
         echo(f"{size_text(left)} left to copy; {pace_text(rate, left / rate if rate else None)}")
