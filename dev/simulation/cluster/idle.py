@@ -9,7 +9,6 @@ from unittest.mock import patch
 import pegel
 from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.workload import common_config
-from dev.support.former_peers import FORMER, former
 from pegel.errors import PegelError
 from pegel.types import TopicPartition
 from pegel_broker.log.directory.space_watch import LOOK_INTERVAL
@@ -51,7 +50,7 @@ def check_full_follower(cluster: Cluster, advance: Advance) -> None:
     # Other files have filled the disk to below the reserve. The fault "full-disk" does not last:
     # the node releases the space that it held back, and has room again.
     is_full = patch.object(full.disk, "usage", lambda _path: (1 << 40, 1 << 20))
-    with former(FORMER[cluster.seed % len(FORMER)]), is_full:
+    with is_full:
         cluster.note(f"FAULT the disk of {full.name} is full")
         advance(cluster.now + LOOK_INTERVAL)  # the next write makes the node look at its disk
         cluster.complete(loop, _write(client, 3), 30.0)

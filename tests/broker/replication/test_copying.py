@@ -104,7 +104,7 @@ async def following(epoch: int = 3, *, is_throttled: bool = False, **options):
     follower = Following(await Harness().manager(), epoch, is_throttled, **options)
     assert not follower.partition.may_fetch
     await settle(follower.log)
-    assert (follower.copier.delays_fetch(), follower.copier.has_stored) == (False, False)
+    assert not follower.copier.delays_fetch()
     yield follower
     await follower.logs.close()
 
@@ -118,7 +118,7 @@ async def test_a_large_response_is_appended_in_turns(is_throttled, monkeypatch):
         assert follower.receive(records=records, high_watermark=10, after_others=2) == 3
         assert follower.log.log_end_offset == follower.partition.leader_high_watermark == 10
         assert follower.stats.received_bytes == len(records)
-        assert (follower.copier.delays_fetch(), follower.copier.has_stored) == (True, True)
+        assert follower.copier.delays_fetch()
         await settle(follower.log)
         assert follower.is_fetched_next()
         assert [call.args for call in follower.told.mock_calls] == [
@@ -181,7 +181,6 @@ async def test_a_repeated_response_counts_only_for_its_offsets():
             assert follower.log.log_start_offset == 0
         follower.receive(asked=5, records=batches(5, 6), log_start_offset=5)
         assert (follower.log.log_start_offset, follower.log.log_end_offset) == (3, 6)
-        assert follower.copier.has_stored
         assert follower.is_fetched_next()
 
 

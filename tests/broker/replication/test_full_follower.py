@@ -6,12 +6,11 @@ from unittest.mock import patch
 
 import pytest
 
-from dev.support.former_peers import FORMER, former
 from dev.support.replicas import TOPIC, Replicas, turns
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import RealClock
-from pegel_broker.replication.follower import copying, fetcher
+from pegel_broker.replication.follower import copying
 from pegel_broker.replication.leader.fetch_session import SessionError
 from pegel_broker.replication.results import DeleteRecordsResult
 
@@ -42,10 +41,8 @@ async def _fetches_beyond_a_few_a_second(replicas: Replicas) -> float:
     return len(asked) - 3 - 5 * (now() - began)
 
 
-@pytest.mark.parametrize("former_side", ["neither", "leader"])
-async def test_a_full_follower_deletes_records_too(former_side: str) -> None:
-    quickly = patch.object(fetcher, "NO_ROOM_FETCH_INTERVAL", 0.01)
-    with former(former_side), quickly, patch.object(copying, "NO_ROOM_BACK_OFF", 0.01):
+async def test_a_full_follower_deletes_records_too() -> None:
+    with patch.object(copying, "NO_ROOM_BACK_OFF", 0.01):
         async with Replicas(2) as replicas:
             await _with_full_follower(replicas, behind=3)
             leader, follower = replicas.members.values()
@@ -58,13 +55,11 @@ async def test_a_full_follower_deletes_records_too(former_side: str) -> None:
             await replicas.until_identical()
 
 
-@pytest.mark.parametrize("former_side", FORMER)
-async def test_a_full_follower_of_an_idle_leader_is_quiet(former_side: str) -> None:
-    with former(former_side):
-        async with Replicas(2, fetch_wait_max_ms=300) as replicas:
-            await _with_full_follower(replicas, behind=0)
-            await until(lambda: 2 in replicas.members[1].manager._isr._links.full)
-            assert await _fetches_beyond_a_few_a_second(replicas) <= 0
+async def test_a_full_follower_of_an_idle_leader_is_quiet() -> None:
+    async with Replicas(2, fetch_wait_max_ms=300) as replicas:
+        await _with_full_follower(replicas, behind=0)
+        await until(lambda: 2 in replicas.members[1].manager._isr._links.full)
+        assert await _fetches_beyond_a_few_a_second(replicas) <= 0
 
 
 async def test_a_full_follower_is_not_sent_the_same_records_again(
