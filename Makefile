@@ -12,11 +12,7 @@ WORKERS ?= $(shell $(PYTHON) -B -c 'from dev.tools import WORKERS; print(WORKERS
 TOOL := $(BIN)/python -m dev
 
 .DEFAULT_GOAL := help
-# These tools of `make tool` can also be run as targets.
-TOOL_TARGETS := aged chaos check-monitoring clients compare-clients debezium exactly-once facade jobs \
-	mirror mirrormaker patroni quick sensitivity site soak test-first-tier \
-	test-long test-new-seeds test-real test-released
-.PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile) $(TOOL_TARGETS)
+.PHONY: $(shell sed -n 's/^\([a-z][a-z-]*\):.*/\1/p' Makefile)
 
 # Pegel alone, which is enough to run it; with its C kernel, if there is a compiler.
 KERNEL := $(wildcard client/pegel/protocol/record_batch/kernel/*.c)
@@ -185,9 +181,5 @@ figures: $(STAMP) $(COMPILED) ## measure the published comparison with Apache Ka
 ##@ Other tools
 
 LIMITS = $(foreach name,SECONDS MINUTES ROUNDS SEED SEEDS,$(if $(filter command,$(origin $(name))),$(name)))
-RUN_TOOL = @GIVEN_LIMITS='$(LIMITS)' exec $(TOOL)
 tool: $(INSTALLED) ## run one of the other tests, campaigns and tools, such as NAME=registry ARGS='--seconds 60'; without NAME, list them
-	$(RUN_TOOL) '$(NAME)' $(ARGS)
-
-$(TOOL_TARGETS): $(INSTALLED)
-	$(RUN_TOOL) $@ $(ARGS)
+	@GIVEN_LIMITS='$(LIMITS)' exec $(TOOL) '$(NAME)' $(ARGS)

@@ -116,10 +116,6 @@ _TESTS = {
         _pytest(f"{_REAL} and not (monitoring or mirrormaker)", workers="2"),
         needs=_FOR_TESTS,
     ),
-    "test-released": Tool(
-        "the last release's tests of the public interface, unchanged",
-        "dev.public_interface.released_tests",
-    ),
     "test-new-seeds": Tool(
         "the first tier, simulations and fuzzers with new seeds (SEED=N)",
         f"PEGEL_TEST_SEED={_NEW_SEED} {_FIRST_TIER} --hypothesis-seed {_NEW_SEED}",

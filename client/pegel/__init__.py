@@ -9,8 +9,6 @@ from __future__ import annotations
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from pegel import _aliases, _former_names
-
 # Each name with its module and, if it has another name there, that one after a colon.
 _EXPORTS = {
     "ConfigResourceType": "pegel.admin.types",
@@ -109,6 +107,3 @@ def __getattr__(name: str) -> object:
 
 def __dir__() -> list[str]:
     return sorted({*globals(), *_EXPORTS, "__version__"})
-
-
-_aliases.install(__name__, _former_names.MOVED, _former_names.SPLIT)

@@ -368,8 +368,6 @@ CONSUMER_ATTRIBUTES = """
         self._lock = threading.RLock()
         self._is_held = held_check(self._lock)
         self._watch = ConsumerWatch(portal, inner)"""
-# Deprecated, and never in the synchronous client.
-LEFT_OUT = {"lender", "lose_row", "put_row", "send_checked"}
 # The asynchronous object behind one that is given.
 UNWRAPPED = {
     "consumer": "None if consumer is None else consumer._inner",
@@ -377,8 +375,8 @@ UNWRAPPED = {
 }
 # The types of arguments that may run the caller's code when they are read.
 _COLLECTION = re.compile(r"\b(Iterable|Sequence|Mapping)\[|^Offsets\b")
-# Programs may check with ``isinstance`` whether something is a ``pegel.Consumer``.
-ONCE_ASYNC = {"Consumer", "Producer"}
+# These take the types of keys and values.
+GENERIC = {"Consumer", "Producer"}
 # These have synchronous classes of their own, which are returned instead.
 WRAPPED = {
     "Admin", "Consumer", "Election", "Lock", "Ownership", "Producer", "Queue", "State",
@@ -453,7 +451,7 @@ def without_asyncio(doc: str) -> str:
 
 def _parameters(facade: Facade) -> str:
     """Of its type: those of keys and values, where it has any."""
-    return "[K, V]" if facade.name in ONCE_ASYNC else ""
+    return "[K, V]" if facade.name in GENERIC else ""
 
 
 def _method(facade: Facade, function: ast.FunctionDef | ast.AsyncFunctionDef) -> str:
@@ -512,9 +510,7 @@ def generate(facade: Facade) -> str:
             if not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
                 continue
             public = not node.name.startswith("_") or node.name in DUNDERS
-            wanted = f"{facade.name}.{node.name}" in BODIES or (
-                public and node.name not in LEFT_OUT
-            )
+            wanted = f"{facade.name}.{node.name}" in BODIES or public
             if wanted and node.name not in names:
                 names.add(node.name)
                 methods.append(_method(facade, node))
@@ -538,7 +534,6 @@ def generate(facade: Facade) -> str:
             "",
             "from __future__ import annotations",
             "",
-            "from abc import ABC",
             _imports(facade),
             f"from pegel.{module} import {inner}{alias}",
             "from pegel.runtime.arguments import created_by",
@@ -548,15 +543,13 @@ def generate(facade: Facade) -> str:
             "",
             _constants(facade),
             "",
-            f"class {facade.name}{'(ABC, Generic[K, V])' if facade.name in ONCE_ASYNC else ''}:",
+            f"class {facade.name}{'(Generic[K, V])' if facade.name in GENERIC else ''}:",
             f'    """{facade.summary} without asyncio, from any thread.',
             "",
             f"    Names, types and behaviour are those of ``pegel.{facade.inner}``.",
             '    """',
             "",
             "\n\n".join(methods),
-            "",
-            f"{facade.name}.register(Async{facade.name})" if facade.name in ONCE_ASYNC else "",
         ]
     )
 

@@ -1,6 +1,6 @@
 """Generates docs/reference/python-api.md from the docstrings; run by ``make docs``.
 
-It shows what ``dev.public_interface.python_api`` finds to be public, without deprecated members.
+It shows what ``public_names`` finds to be public.
 A synchronous class and its twin for asyncio share one entry.
 """
 
@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from dev.manual.prose import fenced, inline, paragraphs
-from dev.public_interface.python_api import describe
+from dev.manual.public_names import describe
 from pegel import batches
 
 _HEAD = """\
@@ -160,11 +160,7 @@ def _for_asyncio(twin: _Entry) -> str:
 def _members(entry: _Entry) -> dict[str, Any]:
     """What the class has under each name; ``None`` for attributes of its objects."""
     found = {name: inspect.getattr_static(entry.value, name, None) for name in entry.members}
-    return {
-        name: member
-        for name, member in found.items()
-        if not name.startswith("_") and not hasattr(member, "__deprecated__")
-    }
+    return {name: member for name, member in found.items() if not name.startswith("_")}
 
 
 def _function(member: Any) -> Any:

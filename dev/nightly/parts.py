@@ -11,7 +11,6 @@ GROUPS = {
     "tests": (
         Part("slow-tests", "test-slow", 120),
         Part("slow-real-tests", "test-slow-real", 120, (*_JAVA, "chromium")),
-        Part("released", "test-released", 45),
         Part("new-seeds", "test-new-seeds", 90),
         Part("image", "make image", 45, (*_HOSTS, "podman")),
     ),

@@ -20,7 +20,6 @@ from pegel_bench.chaos.releases import LATEST, PREVIOUS
 
 _UPGRADES = "tests/system/process/test_upgrade.py"
 _CHAOS = ("--rounds", "8", "--seed", "1")
-_IN_PARALLEL = ("-q", "-n", "4", "--dist", "worksteal")
 _NO_SKIPS = {skip_guard.VARIABLE: "1"}
 _FETCH = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1]).read().decode())"
 
@@ -87,11 +86,6 @@ def _upgrade_and_rollback(installation: Installation) -> None:
     _with_earlier_releases(installation, f"{test}[{PREVIOUS}]", f"{test}[{LATEST}]")
 
 
-def _released_tests(installation: Installation) -> None:
-    installation.add_test_tools()
-    installation.python("-m", "dev.public_interface.released_tests", *_IN_PARALLEL, **_NO_SKIPS)
-
-
 @contextlib.contextmanager
 def _reader(installation: Installation) -> Iterator[Reader]:
     with Reader() as reader:
@@ -124,5 +118,4 @@ CHECKS: dict[str, Callable[[Installation], None]] = {
     "chaos": _chaos,
     "old-data": _old_data,
     "upgrade": _upgrade_and_rollback,
-    "released": _released_tests,
 }

@@ -29,4 +29,3 @@ def test_the_classes_of_both_clients_have_public_names() -> None:
     assert get_origin(get_type_hints(pegel.Client.producer)["return"]) is pegel.Producer
     assert get_origin(get_type_hints(pegel.AsyncClient.consumer)["return"]) is pegel.AsyncConsumer
     assert get_origin(get_type_hints(pegel.AsyncClient.producer)["return"]) is pegel.AsyncProducer
-    assert issubclass(pegel.AsyncConsumer, pegel.Consumer)  # like earlier releases

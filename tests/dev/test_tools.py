@@ -34,12 +34,10 @@ def test_a_limit_that_a_tool_would_ignore_is_refused(monkeypatch, capsys):
 
 
 @pytest.mark.process
-def test_a_tool_that_is_also_a_target_is_run_with_its_arguments():
-    names = re.search(r"^TOOL_TARGETS :=((?:.*\\\n)*.*)", (ROOT / "Makefile").read_text(), re.M)
-    assert set(names[1].split()) - {"\\"} <= TOOLS.keys()
-    command = ["make", "--dry-run", "soak", "MINUTES=1", "ARGS=--json"]
+def test_a_tool_is_run_with_its_arguments():
+    command = ["make", "--dry-run", "tool", "NAME=soak", "MINUTES=1", "ARGS=--json"]
     printed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
-    assert re.search(r"GIVEN_LIMITS=' *MINUTES *' exec \S+ -m dev soak --json", printed)
+    assert re.search(r"GIVEN_LIMITS=' *MINUTES *' exec \S+ -m dev 'soak' --json", printed)
 
 
 def test_a_missing_name_lists_the_tools_and_a_wrong_one_gets_advice(capsys):

@@ -25,6 +25,7 @@ COMMITS = {
     "0.6.0": "478798b1",
     "0.7.0.dev1": "04387064",
     "0.7.0": "131cf741",
+    "0.8.0": "4966fd1ec",
 }
 # By data directory format: the first release that wrote it.
 RELEASES = {

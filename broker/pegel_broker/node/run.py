@@ -63,7 +63,6 @@ def real_world() -> World:
         ThreadDiskQueue,
         chance,
         time.thread_time,
-        time.process_time,
         thread_wait_time=_thread_wait_time,
     )
 

@@ -43,7 +43,6 @@ from pegel.errors import (
 )
 from pegel.metrics import clients
 from pegel.runtime.arguments import check_time_left, created_by
-from pegel.runtime.deprecation import deprecated_plumbing
 from pegel.runtime.integers import as_int
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
@@ -69,7 +68,6 @@ class _StillOpeningError(RequestTimeoutError):
     """The call's time is up, but the look-ups go on."""
 
 
-@deprecated_plumbing("next_of_batch", "next_record", "read", "take_part")
 class Consumer(Generic[K, V]):
     """Reads records; create one with ``AsyncClient.consumer(...)``, use it with ``async with``.
 

@@ -66,22 +66,12 @@ from pegel.producer.serializers import Serialized, Serializers
 from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
 from pegel.runtime.arguments import check_time_left, created_by
-from pegel.runtime.deprecation import deprecated, deprecated_plumbing
 from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import time_limit, time_limit_at
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
 
 
-@deprecated_plumbing(
-    "choose_now",
-    "close_with_client",
-    "delivery_timeout",
-    "has_own_partitioner",
-    "look_up",
-    "partitions_now",
-    "watch_arriving",
-)
 class Producer(Generic[K, V]):
     """Writes records; create one with ``AsyncClient.producer(...)``, use it with ``async with``.
 
@@ -185,23 +175,6 @@ class Producer(Generic[K, V]):
             data, key_data = self.serializers.record(topic, value, key)
         size = record_size(data, key_data, headers, timestamp)
         record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
-        place = self._put_now(record, size) or await self._put_later(record, size, ends)
-        return await self._send(place, ends, timeout)
-
-    @deprecated("use send")
-    async def send_checked(
-        self,
-        topic: str,
-        value: bytes | None,
-        key: bytes | None,
-        partition: int | None,
-        headers: Headers,
-        timestamp: int | None,
-        size: int,
-        ends: float | None,
-        timeout: float | None,
-    ) -> RecordMetadata:
-        record = SerializedRecord(topic, value, key, partition, headers, timestamp)
         place = self._put_now(record, size) or await self._put_later(record, size, ends)
         return await self._send(place, ends, timeout)
 
@@ -550,18 +523,6 @@ class Producer(Generic[K, V]):
         self._transaction()
         known = self._view.topics.get(topic)
         return None if known is None else len(known.partitions)
-
-    @deprecated()
-    async def put_row(self, row: RecordChunk) -> None:
-        await self._put_chunk(row)
-
-    @deprecated()
-    def lose_row(self, row: RecordChunk, error: PegelError) -> None:
-        self._lose_chunk(row, error)
-
-    @deprecated("all records are sent by the event loop")
-    def lender(self) -> None:
-        return None
 
     @property
     def _has_own_partitioner(self) -> bool:

@@ -25,9 +25,8 @@ class World:
     log directory and one for its Raft log, so that a slow device delays only itself.
 
     ``thread_time()`` is the processor time that the calling thread has used, in seconds. Background
-    work paces itself by it. ``process_time()`` is the same for all threads together; Pegel itself
-    does not use it. ``thread_wait_time()`` is the time that the calling thread has waited for a
-    processor. By default, work takes no time.
+    work paces itself by it. ``thread_wait_time()`` is the time that the calling thread has waited
+    for a processor. By default, work takes no time.
     """
 
     clock: Clock
@@ -36,5 +35,4 @@ class World:
     new_disk_queue: Callable[[str], DiskQueue]
     random: random.Random
     thread_time: Callable[[], float] = lambda: 0.0
-    process_time: Callable[[], float] = lambda: 0.0
     thread_wait_time: Callable[[], float] = lambda: 0.0

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import threading
-from abc import ABC
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
 from types import TracebackType
@@ -30,7 +29,7 @@ Offsets = (
 )
 
 
-class Consumer(ABC, Generic[K, V]):
+class Consumer(Generic[K, V]):
     """Reads records without asyncio, from any thread.
 
     Names, types and behaviour are those of ``pegel.consumer.consumer.Consumer``.
@@ -337,6 +336,3 @@ class Consumer(ABC, Generic[K, V]):
             ValueError: the partitions of this consumer are assigned by a group.
         """
         return self._portal.run(self._inner.assign, collected(partitions))
-
-
-Consumer.register(AsyncConsumer)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from abc import ABC
 from collections.abc import (
     Iterable,
 )
@@ -22,7 +21,7 @@ from pegel.sync.transaction import Transaction
 from pegel.types import Headers, K, RecordMetadata, SendResult, V
 
 
-class Producer(ABC, Generic[K, V]):
+class Producer(Generic[K, V]):
     """Writes records without asyncio, from any thread.
 
     Names, types and behaviour are those of ``pegel.producer.producer.Producer``.
@@ -273,6 +272,3 @@ class Producer(ABC, Generic[K, V]):
     def is_throttled(self) -> bool:
         """Whether a broker is throttling this client because it exceeds its quota."""
         return self._portal.run(self._inner.is_throttled)
-
-
-Producer.register(AsyncProducer)

@@ -14,8 +14,9 @@ from itertools import pairwise
 import pytest
 import uvloop
 
-from pegel.protocol import framing, time_slice
+from pegel.protocol import framing
 from pegel.protocol.framing import FrameProtocol
+from pegel.runtime import time_slice
 
 
 @pytest.fixture(autouse=True)

@@ -61,9 +61,7 @@ def test_the_files_are_as_generated(facade) -> None:  # type: ignore[no-untyped-
 def test_names_parameters_and_types_are_the_same(theirs: type, ours: type) -> None:
     def public(cls: type) -> dict[str, object]:
         return {
-            name: member
-            for name, member in inspect.getmembers(cls)
-            if not name.startswith("_") and not hasattr(member, "__deprecated__")
+            name: member for name, member in inspect.getmembers(cls) if not name.startswith("_")
         }
 
     expected, found = public(theirs), public(ours)

@@ -6,10 +6,8 @@ from types import TracebackType
 
 from pegel.addons.locks.ownership import Ownership
 from pegel.addons.locks.turns import Contender, Contest
-from pegel.runtime.deprecation import deprecated_plumbing
 
 
-@deprecated_plumbing("abandon")
 class Exclusive:
     """Something that one owner holds at a time, for the duration of an ``async with`` block."""
 

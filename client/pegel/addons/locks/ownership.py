@@ -9,12 +9,10 @@ from contextlib import suppress
 from pegel.addons.locks.places import Place
 from pegel.addons.locks.session import Session
 from pegel.errors import LockError, LockLostError
-from pegel.runtime.deprecation import deprecated_plumbing
 from pegel.runtime.integers import as_int
 from pegel.runtime.timeouts import time_limit
 
 
-@deprecated_plumbing("mark_released", "mark_set")
 class Loss:
     """An event that is set when the lock may be lost, before anybody else can own the lock."""
 
@@ -46,7 +44,6 @@ class Loss:
         self._decided.set()
 
 
-@deprecated_plumbing("cancel_when_lost", "leave_block", "on_gone")
 class Ownership:
     """A lock that this client holds, or the leadership of an election that it has won.
 

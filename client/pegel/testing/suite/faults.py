@@ -213,7 +213,6 @@ class Faults:
         self.programs = Programs(on_restart, lambda: self.is_broken)
         self.session = session
         self.proxy = proxy
-        self.view = proxy  # the name in earlier releases
         self.names = names
         self._on_note = on_note
         self.rules: list[Rule] = []  # all that were ever added

@@ -36,9 +36,6 @@ class SharedClusterError(RuntimeError):
     """The shared cluster is not there, or did not do what was asked; the message says why."""
 
 
-HomeError = SharedClusterError  # its former name
-
-
 @dataclass(frozen=True, slots=True)
 class ClusterSpec:
     """The cluster that a suite asks for. Suites that ask for the same one share it.

@@ -31,14 +31,13 @@ _PROTOCOLS = {
     "__aenter__", "__aexit__", "__aiter__", "__anext__", "__await__", "__call__", "__contains__",
     "__enter__", "__exit__", "__getitem__", "__iter__", "__len__", "__next__",
 }  # fmt: skip
-# Classes that only plumbing returns. The plumbing stays callable, but they are not public.
+# Classes that public members mention, but that programs do not use.
 _PLUMBING = (
     "pegel.consumer.group.in_transaction:",
     "pegel.producer.batch:ProducerBatch",
     "pegel.producer.loan:",
     "pegel.protocol.schema:",
     "pegel.testing.suite.messages.plan:",
-    "pegel.testing.suite.plan:",  # its place up to 0.6.0
     "pegel.testing.suite.programs:Programs",
 )
 # A class that is constructed from one of these is only ever constructed by Pegel.
@@ -50,7 +49,7 @@ def describe(also: Iterable[str] = ()) -> dict[str, dict[str, str]]:
     """``names`` says where each name is defined (``module:name``), ``members`` what is there.
 
     Args:
-        also: further places to describe, as far as they can be imported.
+        also: further places to describe.
     """
     names: dict[str, str] = {}
     waiting: dict[str, Any] = {}
@@ -59,9 +58,7 @@ def describe(also: Iterable[str] = ()) -> dict[str, dict[str, str]]:
             place = _place(value) if _is_ours(value) else f"{module}:{name}"
             names[f"{module}.{name}"] = place
             waiting[place] = value
-    for place in also:
-        with suppress(ImportError, AttributeError):
-            waiting[place] = pkgutil.resolve_name(place)
+    waiting |= {place: pkgutil.resolve_name(place) for place in also}
     exported = set(waiting)
     members: dict[str, str] = {}
     while waiting:
@@ -79,18 +76,14 @@ def describe(also: Iterable[str] = ()) -> dict[str, dict[str, str]]:
 
 
 def _exports(name: str) -> Iterator[tuple[str, Any]]:
-    try:
-        module = import_module(name)
-    except ModuleNotFoundError:  # it came with a later release
-        return
+    module = import_module(name)
     classes = [
         key
         for key, value in vars(module).items()
         if inspect.isclass(value) and value.__module__ == name and not key.startswith("_")
     ]
     for key in DOCUMENTED_MODULES[name] or getattr(module, "__all__", classes):
-        with suppress(AttributeError):
-            yield key, getattr(module, key)
+        yield key, getattr(module, key)
 
 
 def _is_ours(value: Any) -> bool:
@@ -129,8 +122,6 @@ def _members(cls: type, *, with_constructor: bool) -> Iterator[tuple[str, str, l
                 continue
             seen.add(name)
             value = vars(owner).get(name)
-            if type(value).__name__ == "DeprecatedAlias":
-                value = inspect.getattr_static(cls, value.target, None)
             function = getattr(value, "fget", getattr(value, "__func__", value))
             result = getattr(function, "__annotations__", {}).get("return")
             shape = _shape(value, bound=True)

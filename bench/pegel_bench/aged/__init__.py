@@ -1,1 +1,0 @@
-"""The former place of ``dev.campaigns.aged``, which is not installed."""

@@ -1,1 +1,0 @@
-"""Describes the public interface of a release, and compares it with that of the working tree."""
