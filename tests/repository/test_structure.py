@@ -86,7 +86,6 @@ DEPENDENCIES = {
     "re2",
     "referencing",  # with jsonschema
     "rich",
-    "scramp",
     "uvloop",
     "mypy_extensions",  # for type checkers and the compiler only
     "typing_extensions",  # for type checkers only

@@ -26,7 +26,6 @@ from pegel.security.scram import (
     MIN_ITERATIONS,
     SALT_BYTES,
     Mechanism,
-    is_plain,
     salt_password,
 )
 
@@ -80,15 +79,12 @@ class UserAdmin(AdminBase):
         user exists.
 
         Raises:
-            ValueError: an unknown mechanism, or characters that clients encode in different ways.
+            ValueError: an unknown mechanism, or a name or password that is empty or contains NUL.
             BrokerError: the credential was rejected, with the reason.
         """
         for what, value in (("name", name), ("password", password)):
-            if not is_plain(value):
-                raise ValueError(
-                    f"the {what} is empty, or has characters that clients may encode differently: "
-                    "use printable characters in normal form (Unicode NFKC)"
-                )
+            if not value or "\0" in value:
+                raise ValueError(f"the {what} is empty, or contains a NUL character")
         changes: list[ScramCredentialUpsertion] = []
         for mechanism in [Mechanism.of(name) for name in mechanisms]:
             salt = os.urandom(SALT_BYTES)

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from pegel.runtime.untrusted_text import decode_text
-from pegel.security.scram import is_plain
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,8 +56,5 @@ def _problems(values: dict[str, str], instead: str) -> Iterator[str]:
     for what, value in values.items():
         if value != value.strip():
             yield f"the {what} begins or ends with a space: remove it{instead}"
-        if not is_plain(value):
-            yield (
-                f"the {what} has characters that clients may encode differently: use printable "
-                "characters in normal form (Unicode NFKC)"
-            )
+        if not value.isprintable():
+            yield f"the {what} has an invisible character, such as a tab: remove it{instead}"

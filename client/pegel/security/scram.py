@@ -1,18 +1,14 @@
 """SCRAM credentials (RFC 5802, RFC 7677) as Kafka stores them (KIP-84, KIP-554). Pure.
 
 A broker stores what it needs to verify a password: a salt, the number of iterations and two keys.
-The exchange of messages is implemented by the library `scramp`.
+The messages of a login are in ``scram_exchange``.
 """
 
 from __future__ import annotations
 
-import functools
 import hashlib
 import hmac
-import importlib
-import unicodedata
 from enum import IntEnum
-from types import ModuleType
 from typing import NamedTuple
 
 MIN_ITERATIONS = 4096
@@ -56,22 +52,19 @@ class Keys(NamedTuple):
     server: bytes
 
 
-def is_plain(text: str) -> bool:
-    """Whether all clients send ``text`` identically.
-
-    SASLprep would change other text, and not every client applies it (RFC 4013).
-    """
-    return text.isprintable() and text != "" and unicodedata.normalize("NFKC", text) == text
-
-
 def salt_password(mechanism: Mechanism, password: str, salt: bytes, iterations: int) -> bytes:
     """The expensive step: takes milliseconds, so do not run it on a busy event loop."""
     return hashlib.pbkdf2_hmac(mechanism.hash_name, password.encode(), salt, iterations)
 
 
+def client_key(mechanism: Mechanism, salted_password: bytes) -> bytes:
+    """The key that a client proves to know. Brokers store only its hash."""
+    return hmac.digest(salted_password, b"Client Key", mechanism.hash_name)
+
+
 def derive_keys(mechanism: Mechanism, salted_password: bytes) -> Keys:
     """What a broker stores, from the salted password."""
-    client = hmac.digest(salted_password, b"Client Key", mechanism.hash_name)
+    client = client_key(mechanism, salted_password)
     server = hmac.digest(salted_password, b"Server Key", mechanism.hash_name)
     return Keys(hashlib.new(mechanism.hash_name, client).digest(), server)
 
@@ -82,14 +75,3 @@ def is_password(
     """Whether a stored key belongs to this password. As expensive as ``salt_password``."""
     salted = salt_password(mechanism, password, salt, iterations)
     return hmac.compare_digest(derive_keys(mechanism, salted).stored, stored_key)
-
-
-@functools.cache
-def library() -> ModuleType:
-    """``scramp``, imported when first needed.
-
-    It rejects salts of less than twelve bytes. Kafka does not, so there are users with such salts.
-    """
-    found = importlib.import_module("scramp")
-    importlib.import_module("scramp.core").Salt.MIN_LENGTH = 0
-    return found

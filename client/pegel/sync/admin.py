@@ -39,9 +39,7 @@ from pegel.cluster.list_offsets import OffsetAndTime
 from pegel.security.acl.rules import (
     Rule,
 )
-from pegel.security.scram import (
-    MIN_ITERATIONS,
-)
+from pegel.security.scram import MIN_ITERATIONS
 from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal
 from pegel.types import CommittedOffset, TopicPartition
@@ -911,7 +909,7 @@ class Admin:
         user exists.
 
         Raises:
-            ValueError: an unknown mechanism, or characters that clients encode in different ways.
+            ValueError: an unknown mechanism, or a name or password that is empty or contains NUL.
             BrokerError: the credential was rejected, with the reason.
         """
         return self._portal.call(

@@ -32,12 +32,12 @@ from pegel.protocol.messages.write_txn_markers import (
 from pegel.runtime.clock import RealClock
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import write_address
+from pegel.security import scram_exchange
 from pegel.security.scram import (
     MAX_SALT_BYTES,
     MIN_ITERATIONS,
     Mechanism,
     derive_keys,
-    library,
     salt_password,
 )
 from pegel_broker.config.principal import BROKER_USER
@@ -87,9 +87,9 @@ def test_a_salt_can_be_as_short_as_in_kafka(mechanism: Mechanism, salt: bytes) -
     kept = ScramCredential(mechanism, MIN_ITERATIONS, salt, keys.stored, keys.server)
     image = replace(MetadataImage(), credentials={"alice": {mechanism: kept}})
     broker = new_conversation(Users(lambda: image), mechanism.sasl_name)
-    client = library().ScramClient([mechanism.sasl_name], "alice", "a secret")
-    client.set_server_first(broker.step(client.get_client_first().encode()).decode())
-    client.set_server_final(broker.step(client.get_client_final().encode()).decode())
+    client = scram_exchange.ScramClient(mechanism, "alice", "a secret", "nonce")
+    challenge = broker.step(client.first().encode()).decode()
+    client.verify(broker.step(client.final(challenge).encode()).decode())
     assert broker.user == "alice"
 
 

@@ -139,9 +139,9 @@ def test_a_file_of_users_has_a_size_limit() -> None:
         ("alice:", "line 1: not user:password"),
         ("a:hidden\n\na:hidden", "line 3: this user occurs twice"),
         ("# first\na:b\n__broker:hidden", "users, line 3: user '__broker': Names that begin"),
-        ("a:\ufb01sh-hidden", "line 1: the password has characters that clients may encode"),
-        ("\ufb01sh:hidden", "line 1: the name has characters that clients may encode"),
-        ("a:hidden\x00", "line 1: the password has characters"),
+        ("a:\u200bsh-hidden", "line 1: the password has an invisible character"),
+        ("\u200bsh:hidden", "line 1: the name has an invisible character"),
+        ("a:hidden\x00", "line 1: the password has an invisible character"),
     ],
 )
 async def test_an_invalid_file_of_users_stops_the_node(users: str, why: str) -> None:

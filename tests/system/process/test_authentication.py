@@ -162,8 +162,13 @@ def test_credentials_can_be_changed_while_the_cluster_runs(cluster: LocalCluster
         admin.admin.delete_user("alice")
         with pytest.raises(pegel.BrokerError, match="there is no such user"):
             admin.admin.delete_user("alice")
-        with pytest.raises(ValueError, match="clients may encode differently"):
-            admin.admin.set_user("alice", "\ufb01")
+        with pytest.raises(ValueError, match="the password is empty"):
+            admin.admin.set_user("alice", "")
+        unusual = "zoë,=₹", "\ufb01 ₹ 🔑\ufe0f א1"  # SASLprep would change or refuse these
+        admin.admin.set_user(*unusual)
+        for way in pegel.Plain, pegel.Scram256, pegel.Scram512:
+            with connect(cluster, way(*unusual)) as client:
+                client.admin.list_topics()
         with (
             connect(cluster, pegel.Scram512("alice", "second")) as gone,
             pytest.raises(pegel.AuthenticationError),

@@ -8,6 +8,7 @@ which the shell runs off the event loop.
 from __future__ import annotations
 
 import hmac
+import secrets
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from hashlib import sha256
@@ -17,12 +18,13 @@ from pegel.security.credentials import PasswordCredentials
 from pegel.security.scram import (
     MIN_ITERATIONS,
     SALT_BYTES,
+    Keys,
     Mechanism,
     derive_keys,
     is_password,
-    library,
     salt_password,
 )
+from pegel.security.scram_exchange import ScramError, ScramServer, Verifier, WrongProofError
 from pegel_broker.config.principal import BROKER_USER
 from pegel_controller.metadata.image import MetadataImage, ScramCredential
 
@@ -226,14 +228,14 @@ class ScramConversation:
         self._mechanism = (
             Mechanism.SCRAM_SHA_256 if name == BROKER_MECHANISM else Mechanism.of(name)
         )
-        self._server = library().ScramMechanism(self._mechanism.sasl_name).make_server(self._find)
-        self._who = ""
-        self._client_nonce = ""  # known after the first message
+        self._server = ScramServer(self._mechanism, self._find, secrets.token_hex())
         self.proved = b""  # for brokers: the stored key of the secret
-        self.user: str | None = None
 
-    def _find(self, user: str) -> tuple[bytes, bytes, bytes, int] | None:
-        self._who = user
+    @property
+    def user(self) -> str | None:
+        return self._server.user
+
+    def _find(self, user: str) -> Verifier | None:
         kept: ScramCredential | None
         if self._name == BROKER_MECHANISM:
             kept = self._users.broker(user)
@@ -242,38 +244,19 @@ class ScramConversation:
             kept = self._users.find(user, self._mechanism)
         if kept is None:
             return None
-        return kept.salt, kept.stored_key, kept.server_key, kept.iterations
+        return Verifier(kept.salt, kept.iterations, Keys(kept.stored_key, kept.server_key))
 
     def step(self, token: bytes) -> bytes:
         """Raises AuthenticationFailedError."""
         try:
-            text = token.decode()
-            if not self._client_nonce:
-                self._server.set_client_first(text)
-                self._client_nonce = text.split(",")[3].removeprefix("r=")
-                return str(self._server.get_server_first()).encode()
-            self._allow_repeated_nonce(text)
-            self._server.set_client_final(text)
-            answer = str(self._server.get_server_final()).encode()
-        except (library().ScramException, ValueError) as error:
-            reason = "unknown user or wrong password" if self._who else f"no SCRAM token: {error}"
-            raise AuthenticationFailedError(
-                f"Authentication failed: {self._name} does not accept this user and password",
-                self._who,
-                reason,
-            ) from None
-        self.user = self._who
-        return answer
-
-    def _allow_repeated_nonce(self, client_final: str) -> None:
-        """librdkafka before 2.6.1 puts its own nonce in front of the whole nonce once more.
-
-        The library is told to expect that form, so the proof still covers the message as it was
-        sent. The form includes this conversation's server nonce, so it cannot be replayed either.
-        """
-        repeated = f"{self._client_nonce}{self._server.nonce}"
-        if client_final.split(",")[1:2] == [f"r={repeated}"]:
-            self._server.nonce = library().core.Nonce(repeated)
+            return self._server.step(token)
+        except WrongProofError as error:
+            told, reason = f"{self._name} does not accept this user and password", str(error)
+        except ScramError as error:
+            told = reason = str(error)
+        raise AuthenticationFailedError(
+            f"Authentication failed: {told}", self._server.claimed, reason
+        )
 
 
 Conversation = PlainConversation | ScramConversation

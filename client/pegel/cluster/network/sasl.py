@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import secrets
 from typing import Protocol
 
 from pegel.errors import AuthenticationError, PegelError, to_error_code
@@ -22,7 +23,8 @@ from pegel.security.credentials import (
     OAuthBearer,
     PasswordCredentials,
 )
-from pegel.security.scram import library
+from pegel.security.scram import Mechanism
+from pegel.security.scram_exchange import ScramClient, ScramError
 
 # The first version with SaslAuthenticate requests and error messages (KIP-152).
 _HANDSHAKE_VERSION = 1
@@ -84,15 +86,15 @@ async def authenticate(connection: Link, credentials: Credentials) -> None:
 
 async def _prove(connection: Link, credentials: PasswordCredentials, where: str) -> None:
     """SCRAM: two messages each way; the broker's last one proves its identity."""
-    scramp = await in_thread(library)  # the first import takes a while
+    client = ScramClient(
+        Mechanism.of(credentials.scram), credentials.user, credentials.password, secrets.token_hex()
+    )
     try:
-        client = scramp.ScramClient([credentials.scram], credentials.user, credentials.password)
-        first = client.get_client_first().encode()
-        client.set_server_first(await _exchange(connection, credentials, where, first))
+        challenge = await _exchange(connection, credentials, where, client.first().encode())
         # The broker may require thousands of hashes, so compute them off the event loop.
-        final = (await in_thread(client.get_client_final)).encode()
-        client.set_server_final(await _exchange(connection, credentials, where, final))
-    except scramp.ScramException as error:
+        final = await in_thread(client.final, challenge)
+        client.verify(await _exchange(connection, credentials, where, final.encode()))
+    except ScramError as error:
         raise AuthenticationError(
             f"authentication with {where} failed ({credentials}): {error}; the broker may not be "
             "the one that it claims to be"

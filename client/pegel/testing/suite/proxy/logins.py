@@ -5,7 +5,7 @@ from __future__ import annotations
 import secrets
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, NamedTuple
+from functools import partial
 
 from pegel.client import AsyncClient
 from pegel.errors import PegelError
@@ -24,13 +24,12 @@ from pegel.protocol.schema import Message
 from pegel.security.scram import (
     MIN_ITERATIONS,
     SALT_BYTES,
-    Keys,
     Mechanism,
     derive_keys,
     is_password,
-    library,
     salt_password,
 )
+from pegel.security.scram_exchange import ScramServer, Verifier
 from pegel.testing.suite.messages.names import Names
 
 PLAIN = "PLAIN"
@@ -38,18 +37,12 @@ MECHANISMS = [PLAIN, *(mechanism.sasl_name for mechanism in Mechanism)]
 _BEFORE = {ApiKey.API_VERSIONS, ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE}
 
 
-class _StoredUser(NamedTuple):
-    salt: bytes
-    keys: Keys
-    iterations: int
-
-
 class Users:
     """The users that a test has created. Once there is one, every client must authenticate."""
 
     def __init__(self) -> None:
         self.needed = False
-        self._kept: dict[tuple[str, Mechanism], _StoredUser] = {}
+        self._kept: dict[tuple[str, Mechanism], Verifier] = {}
 
     def add(self, user: str, password: str) -> None:
         self.needed = True
@@ -61,7 +54,7 @@ class Users:
     def _keep(
         self, user: str, mechanism: Mechanism, salt: bytes, salted: bytes, iterations: int
     ) -> None:
-        self._kept[user, mechanism] = _StoredUser(salt, derive_keys(mechanism, salted), iterations)
+        self._kept[user, mechanism] = Verifier(salt, iterations, derive_keys(mechanism, salted))
 
     def on_altered(
         self,
@@ -79,7 +72,7 @@ class Users:
                 mechanism = Mechanism(new.mechanism)
                 self._keep(name, mechanism, new.salt, new.salted_password, new.iterations)
 
-    def find(self, user: str, mechanism: Mechanism) -> _StoredUser | None:
+    def find(self, user: str, mechanism: Mechanism) -> Verifier | None:
         return self._kept.get((user, mechanism))
 
     def fits(self, user: str, password: str) -> bool:
@@ -102,8 +95,8 @@ class Login:
 
     def __init__(self, users: Users) -> None:
         self._users = users
-        self._mechanism = self._who = ""
-        self._scram: Any = None  # the SCRAM library's side of the exchange
+        self._mechanism = ""
+        self._scram: ScramServer | None = None
         self.user: str | None = None
 
     def may_ask(self, api_key: int) -> bool:
@@ -130,35 +123,27 @@ class Login:
             if not self._mechanism:
                 code = ErrorCode.ILLEGAL_SASL_STATE
                 return SaslAuthenticateResponse(error_code=code, error_message="no handshake")
-            text = request.auth_bytes.decode()
             if self._mechanism == PLAIN:
-                _, who, password = text.split("\0")
+                _, who, password = request.auth_bytes.decode().split("\0")
                 if not self._users.fits(who, password):
                     raise ValueError("unknown user or wrong password")
                 self.user = who
-            elif self._scram is None:
-                mechanism = Mechanism.of(self._mechanism)
-                server = library().ScramMechanism(self._mechanism).make_server
-                self._scram = server(lambda user: self._find(user, mechanism))
-                self._scram.set_client_first(text)
-                proved = self._scram.get_server_first().encode()
             else:
-                self._scram.set_client_final(text)
-                proved = self._scram.get_server_final().encode()
-                self.user = self._who
-        except (library().ScramException, ValueError):
+                self._scram = self._scram or self._new_scram()
+                proved = self._scram.step(bytes(request.auth_bytes))
+                if self._scram.user is not None:
+                    self.user = self._scram.user
+        except ValueError:
             return SaslAuthenticateResponse(
                 error_code=ErrorCode.SASL_AUTHENTICATION_FAILED,
                 error_message="Authentication failed: unknown user or wrong password",
             )
         return SaslAuthenticateResponse(auth_bytes=proved)
 
-    def _find(self, user: str, mechanism: Mechanism) -> tuple[bytes, bytes, bytes, int]:
-        self._who = user
-        kept = self._users.find(user, mechanism)
-        if kept is None:
-            raise ValueError("unknown user")
-        return kept.salt, kept.keys.stored, kept.keys.server, kept.iterations
+    def _new_scram(self) -> ScramServer:
+        mechanism = Mechanism.of(self._mechanism)
+        find = partial(self._users.find, mechanism=mechanism)
+        return ScramServer(mechanism, find, secrets.token_hex())
 
 
 async def delete_users(client: AsyncClient, names: Names) -> None:
