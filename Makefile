@@ -114,8 +114,8 @@ setup: $(STAMP) ## install Pegel and the development tools into .venv; other tar
 
 image: $(STAMP) ## build the container image, and run Compose files with it (options for podman build: BUILD=…)
 	@if ! command -v podman > /dev/null || [ "$$(id -u)" != 0 ]; then echo "skipped: needs podman, and root"; else \
-		podman build $(BUILD) --tag pegel --file deploy/Containerfile . \
-		&& PEGEL_TEST_IMAGE=pegel unshare --net sh -c 'ip link set lo up && exec "$$@"' - \
+		podman build $(BUILD) --tag localhost/pegel --file deploy/Containerfile . \
+		&& PEGEL_TEST_IMAGE=localhost/pegel unshare --net sh -c 'ip link set lo up && exec "$$@"' - \
 			$(TOOL) test-image; fi
 
 clean: ## remove what setup and tests created

@@ -56,8 +56,8 @@ def deploy() -> None:
 @click.option(
     "--package",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="A wheel of Pegel for the hosts to install. [default: that of the last run; without one, "
-    "this release from the hosts' package index]",
+    help="The wheel of Pegel that the hosts install; the first run needs one. In a checkout, `pip "
+    "wheel --no-deps --wheel-dir dist .` builds it. [default: that of the last run]",
 )
 @click.option(
     "--authority",
@@ -97,7 +97,8 @@ def plan(
     which has your settings for all hosts. Hosts, options, ids, keys and passwords stay.
 
     \b
-    pegel deploy plan broker-1 broker-2 broker-3 --sync
+    pegel deploy plan broker-1 broker-2 broker-3 --sync \\
+      --package dist/pegel-*.whl
     for host in broker-1 broker-2 broker-3; do
       tar -C pegel-hosts/$host -c . |
         ssh root@$host 'rm -rf pegel && mkdir pegel &&
@@ -146,7 +147,9 @@ def _told(output: Path) -> Iterator[None]:
 
 
 @deploy.command()
-@click.option("--image", help="The image that you built from deploy/Containerfile.")
+@click.option(
+    "--image", help="The image that you built from deploy/Containerfile, with its registry."
+)
 @click.option("--namespace", help="A namespace that exists. [default: default]")
 @click.option(
     "--nodes",

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from importlib.metadata import PathDistribution, distribution
+from importlib.metadata import PathDistribution
 from io import BytesIO
 from pathlib import Path
 from zipfile import BadZipFile, ZipFile
 from zipfile import Path as ZipPath
 
-from pegel.runtime.version import current_version
 from pegel_broker.local_cluster.layout import new_cluster_id
 from pegel_broker.security.certificate_authority import needs_renewal
 from pegel_deploy import files, settings
@@ -30,7 +29,7 @@ class Options:
     Attributes:
         hosts: node id and roles, by name.
         last_id: the highest id that a host ever had. That of a removed host is not used again.
-        package: the name of the wheel in the folder; "" if hosts use their package index.
+        package: the name of the wheel in the folder; "" before the first run.
         registry: whether each host runs a copy of the schema registry.
     """
 
@@ -74,9 +73,9 @@ def write_plan(
     plan = ClusterPlan(earlier.cluster_id, planning.several(hosts, brokers), registry)
     found = _Settings(output, plan, sync)
     package = package or _planned_package(output, earlier.package)
-    wheel = b"" if package is None else package.read_bytes()
+    wheel = package.read_bytes()
     lacking = _lacking_services(wheel)
-    if package is not None and registry and "registry" in lacking:
+    if registry and "registry" in lacking:
         raise PlanError(
             f"{package.name} has no schema registry: give --no-registry as well, which removes "
             "the registry from each host and keeps its schemas, or give another --package"
@@ -86,14 +85,13 @@ def write_plan(
     authority = Authority(output, f"Pegel {plan.cluster_id}")
     if authority_step is not None:
         authority.replace(authority_step)
-    if package is not None:
-        save(output / package.name, wheel)
+    save(output / package.name, wheel)
     options = Options(
         plan.cluster_id,
         {host.name: (host.node_id, host.roles) for host in hosts},
         max(earlier.last_id, *(host.node_id for host in hosts)),
         brokers,
-        "" if package is None else package.name,
+        package.name,
         registry,
     )
     files.remember(output, asdict(options))
@@ -199,16 +197,24 @@ def _earlier_options(output: Path) -> tuple[Options, list[str]]:
     ]
 
 
-def _planned_package(output: Path, name: str) -> Path | None:
-    """The wheel of the last run, if it had one. Raises PlanError."""
+def _planned_package(output: Path, name: str) -> Path:
+    """The wheel of the last run. Raises PlanError if there is none.
+
+    The name `pegel` on a package index is not ours, so hosts never install by that name.
+    """
     if name:
         copies = [output / name, *sorted(output.glob(f"*/{name}"))]
     else:
         copies = [f.parent / files.read(f).strip() for f in output.glob("*/requirements.txt")]
     found = next((copy for copy in copies if copy.exists()), None)
-    if name and found is None:
+    if found is not None:
+        return found
+    if name:
         raise PlanError(f"{output / name} is missing: give it again with --package")
-    return found
+    raise PlanError(
+        "the hosts need a wheel of Pegel: build one in a checkout with `PEGEL_COMPILE=kernel pip "
+        "wheel --no-deps --wheel-dir dist .`, and give it with --package dist/pegel-*.whl"
+    )
 
 
 class _Settings:
@@ -287,17 +293,7 @@ class _Settings:
         yield settings.power_failure(self.by_node.values())
 
 
-def _came_from_an_index() -> bool:
-    """Installers record the address of a checkout, repository or file (PEP 610)."""
-    return distribution("pegel").read_text("direct_url.json") is None
-
-
 def _notes(plan: ClusterPlan, options: Options) -> Iterator[str]:
-    if not options.package and not _came_from_an_index():
-        yield (
-            f"this Pegel ({current_version()}) did not come from a package index, so the hosts may "
-            "not find it there, or find another package: plan again with --package and its wheel"
-        )
     voters = [host.name for host in plan.hosts if host.roles != planning.OBSERVER]
     if len(voters) < planning.VOTERS_TO_LOSE_ONE and len(options.hosts) > 1:
         remedy = (
@@ -373,8 +369,7 @@ def _write_monitoring(output: Path, plan: ClusterPlan, trusted: str) -> None:
 
 def _write_service(home: Path, options: Options, requirements: str, wheel: bytes) -> None:
     unit = planning.unit_of_release(files.template("pegel.service"), options.package)
-    if options.package:
-        save(home / options.package, wheel)
+    save(home / options.package, wheel)
     for name, text in {
         **planning.firewall_files(options.brokers, registry=options.registry),
         "install.sh": files.template("install.sh"),

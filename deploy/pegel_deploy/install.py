@@ -392,13 +392,19 @@ class Installer:
         complete.touch()
 
     def _added_packages(self) -> list[str]:
-        """What the operator has installed beside the current release, such as `obstore`."""
+        """What the operator has installed beside the current release, such as `obstore`.
+
+        A package from a file or a repository comes from there again. On the index, its name may
+        be somebody else's.
+        """
         pip = self._current / "bin/pip"
         if not pip.exists():
             return []
         listed = self._system.run(pip, "list", "--not-required", "--format=json", check=False)
         names = {package["name"] for package in json.loads(listed.stdout or "[]")}
-        return sorted(names - {"pegel", "pip", "setuptools"})
+        frozen = self._system.run(pip, "freeze", check=False).stdout.splitlines()
+        origins = {line.partition(" @ ")[0]: line for line in frozen if " @ " in line}
+        return [origins.get(name, name) for name in sorted(names - {"pegel", "pip", "setuptools"})]
 
     def _check_settings(self) -> None:
         """Lets the new release read them as the service's user, in a copy of /etc/pegel."""

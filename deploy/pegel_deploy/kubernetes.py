@@ -195,6 +195,12 @@ def manifests(template: str, options: Options) -> str:
         raise PlanError(f"{storage_class!r} cannot be a storage class: see `kubectl get sc`")
     if not options.image.strip():
         raise PlanError("the name of the image is empty: give it with --image")
+    if "/" not in options.image:
+        raise PlanError(
+            f"Kubernetes would pull {options.image} from Docker Hub, where Pegel has no image: "
+            f"give --image REGISTRY/{options.image}, with your own registry, or tag and load the "
+            f"image on the nodes as localhost/{options.image}"
+        )
     return Template(template).substitute(
         namespace=namespace,
         nodes=options.nodes,

@@ -12,7 +12,6 @@ from shlex import quote
 from types import MappingProxyType
 
 from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.version import current_version
 from pegel_broker.config.node_config import KEYS_URL, NodeConfig
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_controller.control.topics import MIN_ISR
@@ -271,7 +270,7 @@ def demoted_admin(nodes: Iterable[Mapping[str, str]]) -> Iterator[str]:
 def requirements(
     package: str, nodes: Collection[Mapping[str, str]], *, registry: bool = False
 ) -> str:
-    """For pip: the wheel ``package``, or this release, with what the nodes' settings need."""
+    """For pip: the wheel ``package``, with what the nodes' settings need."""
     extras = {
         extra
         for setting, extra in _EXTRAS.items()
@@ -280,7 +279,7 @@ def requirements(
     if registry:
         extras.add("schemas")
     chosen = f"[{','.join(sorted(extras))}]" if extras else ""
-    return f"./{package}{chosen}\n" if package else f"pegel{chosen}=={current_version()}\n"
+    return f"./{package}{chosen}\n"
 
 
 def first_users(password: str, token: str) -> dict[str, str]:

@@ -141,3 +141,10 @@ class FakeHost(System):
 
 def run_pegel(*words: str) -> Any:
     return CliRunner().invoke(command, words)
+
+
+def first_package(output: Path) -> list[str]:
+    """The option with a wheel, if this is the folder's first plan. A later --package wins."""
+    if any(output.glob("*.whl")) or any(output.glob("*/*.whl")):
+        return []
+    return ["--package", str(Path(__file__).with_name("placeholder.whl"))]

@@ -17,7 +17,7 @@ from pegel_deploy import install
 from pegel_deploy.install import REGISTRY, read_settings
 from pegel_tools.health.config_mismatch import settings_problems
 from pegel_tools.health.problem import document
-from tests.deploy.fake_host import HOSTS, FakeHost, run_pegel
+from tests.deploy.fake_host import HOSTS, FakeHost, first_package, run_pegel
 
 ONE_IS_DOWN = {"health": "degraded", "can_lose": [], "problems": [{"text": "broker 3 is down"}]}
 SETTINGS = """
@@ -38,7 +38,9 @@ SKETCH = {
 
 
 def _plan(host: FakeHost, *words: str) -> None:
-    done = run_pegel("deploy", "plan", *words, "--output", str(host.plan))
+    done = run_pegel(
+        "deploy", "plan", *first_package(host.plan), *words, "--output", str(host.plan)
+    )
     assert done.exit_code == 0, done.output
 
 
@@ -365,11 +367,15 @@ def test_each_release_checks_its_settings_as_well_as_it_can(host: FakeHost) -> N
 def test_an_upgrade_keeps_the_packages_that_the_operator_has_added(host: FakeHost) -> None:
     (host.root / "opt/pegel/bin").mkdir()
     (host.root / "opt/pegel/bin/pip").touch()
-    listed = json.dumps([{"name": name} for name in ("pip", "obstore", "pegel", "setuptools")])
+    listed = json.dumps([{"name": name} for name in ("pip", "obstore", "ours", "pegel")])
+    frozen = "obstore==1\nours @ file:///srv/ours.whl\npegel @ file:///root/pegel.whl\n"
+    host.answers["/opt/pegel/bin/pip freeze"] = (0, frozen, "")
     host.answers["/opt/pegel/bin/pip list --not-required --format=json"] = (1, listed, "")
     (host.plan / "h1/requirements.txt").write_text("pegel==2")
     assert host.install() == ""
-    assert host.ran("pip install") == ["RELEASE/bin/pip install --quiet pegel==2 obstore"]
+    assert host.ran("pip install") == [
+        "RELEASE/bin/pip install --quiet pegel==2 obstore ours @ file:///srv/ours.whl"
+    ]
 
 
 def test_the_running_release_reports_the_health_if_the_new_one_cannot(host: FakeHost) -> None:

@@ -294,3 +294,10 @@ def test_a_namespace_stays_a_string(tmp_path, namespace):
     assert yaml.safe_load((tmp_path / "kustomization.yaml").read_text())["namespace"] == namespace
     for file in (tmp_path / "monitoring").iterdir():
         assert yaml.safe_load(file.read_text())["metadata"]["namespace"] == namespace
+
+
+@pytest.mark.parametrize("image", ["pegel", "pegel:0.9.0"])
+def test_an_image_that_would_come_from_docker_hub_is_refused(image: str, tmp_path: Path) -> None:
+    words = ["deploy", "kubernetes", "--image", image, "--output", str(tmp_path / "plan")]
+    done = CliRunner().invoke(command, words)
+    assert (done.exit_code, f"--image REGISTRY/{image}" in done.output) == (1, True)

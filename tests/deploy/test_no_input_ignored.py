@@ -21,6 +21,7 @@ from pegel_deploy.image.scripts.connecting import ScriptError
 from pegel_deploy.image.scripts.table import run_script
 from pegel_deploy.image.storage import Format, read_format
 from pegel_tools.cli.main import pegel as command
+from tests.deploy.fake_host import first_package
 
 SHARED, OF_H1, OF_PODS = "cluster.properties", "h1/etc/server.properties", "server.properties"
 ALICE = "SCRAM-SHA-512=[name=alice,password=secret]"
@@ -58,7 +59,8 @@ NODE = {"node.id": "1", "data.dir": "/data", "controllers": "1@localhost:9093"}
 def test_settings_of_a_plan(
     lines: dict[str, str], exit_code: int, said: str, tmp_path: Path
 ) -> None:
-    words = ["kubernetes", "--image=pegel"] if OF_PODS in lines else ["plan", "h1", "h2"]
+    plan = ["plan", "h1", "h2", *first_package(tmp_path)]
+    words = ["kubernetes", "--image=localhost/pegel"] if OF_PODS in lines else plan
     words = ["deploy", *words, "--output", str(tmp_path)]
     assert CliRunner().invoke(command, words).exit_code == 0
     for name, line in lines.items():

@@ -14,7 +14,6 @@ import urllib.request
 from functools import partial
 from itertools import pairwise
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
@@ -25,7 +24,6 @@ from dev.support.tiers import marked
 from dev.support.waiting import wait_until
 from pegel.runtime.certificates import certificates_in
 from pegel.runtime.parsing import properties_file
-from pegel.runtime.version import current_version
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.security.certificate_authority import is_signed_by
 from pegel_deploy.authority import DROP_OLD, TRUST_NEW, USE_NEW
@@ -41,6 +39,7 @@ from pegel_deploy.plan import (
     server_properties,
 )
 from pegel_tools.cli.main import pegel as command
+from tests.deploy.fake_host import first_package
 from tests.system.process.features import Features
 
 HOSTS = ("broker-1", "broker-2", "broker-3")
@@ -48,7 +47,9 @@ HOSTS = ("broker-1", "broker-2", "broker-3")
 
 def _plan(output: Path, *words: str) -> str:
     """What it says if it fails."""
-    done = CliRunner().invoke(command, ["deploy", "plan", *words, "--output", str(output)])
+    done = CliRunner().invoke(
+        command, ["deploy", "plan", *first_package(output), *words, "--output", str(output)]
+    )
     return "" if done.exit_code == 0 else done.output
 
 
@@ -130,7 +131,7 @@ def test_hosts_keep_their_package_until_there_is_another(tmp_path: Path) -> None
 
     output = tmp_path / "plan"
     assert _plan(output, *HOSTS) == ""
-    assert packages() == {(f"pegel=={current_version()}\n",)}
+    assert packages() == {("./placeholder.whl\n", "placeholder.whl")}
     for name in "pegel-1.whl", "pegel-2.whl":
         package = tmp_path / name
         package.write_text(name)
@@ -142,19 +143,11 @@ def test_hosts_keep_their_package_until_there_is_another(tmp_path: Path) -> None
         shutil.rmtree(output / "broker-4")
 
 
-@pytest.mark.parametrize(("origin", "warns"), [(None, False), ('{"url": "file:///pegel"}', True)])
-def test_hosts_cannot_install_by_its_name_what_came_from_no_index(
-    origin: str | None, warns: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    installed = SimpleNamespace(read_text={"direct_url.json": origin}.get)
-    monkeypatch.setattr("pegel_deploy.hosts_folder.distribution", lambda _: installed)
-    wheel = tmp_path / "pegel.whl"
-    wheel.touch()
-    for package, expected in ([], warns), (["--package", str(wheel)], False):
-        words = ["deploy", "plan", "broker-1", "--output", str(tmp_path / "plan"), *package]
-        done = CliRunner().invoke(command, words)
-        assert done.exit_code == 0
-        assert ("did not come from a package index" in done.stderr) == expected
+def test_hosts_never_install_pegel_by_its_name(tmp_path: Path) -> None:
+    words = ["deploy", "plan", "broker-1", "--output", str(tmp_path / "plan")]
+    done = CliRunner().invoke(command, words)
+    assert (done.exit_code, "give it with --package" in done.output) == (1, True)
+    assert not (tmp_path / "plan").exists()
 
 
 def test_systemd_does_not_wait_for_a_release_that_never_says_it_is_ready(tmp_path: Path) -> None:
@@ -447,6 +440,7 @@ def test_the_files_of_a_plan_and_who_may_read_them(tmp_path: Path) -> None:
     assert names(home) == {
         "etc",
         "firewalld.xml",
+        "placeholder.whl",
         "install.py",
         "install.sh",
         "pegel-mirror.service",
@@ -483,7 +477,9 @@ def test_only_a_renamed_host_gets_a_new_certificate(tmp_path):
 
 
 def _notes(output: Path, *words: str) -> str:
-    done = CliRunner().invoke(command, ["deploy", "plan", *words, "--output", str(output)])
+    done = CliRunner().invoke(
+        command, ["deploy", "plan", *first_package(output), *words, "--output", str(output)]
+    )
     assert done.exit_code == 0, done.output
     return done.stderr
 

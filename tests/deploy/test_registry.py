@@ -24,7 +24,7 @@ from pegel_deploy.addons.registry.container import translate
 from pegel_deploy.addons.registry.variables import treatment
 from pegel_tools.addons.registry.command import registry
 from pegel_tools.cli.main import pegel
-from tests.deploy.fake_host import HOSTS, FakeHost
+from tests.deploy.fake_host import HOSTS, FakeHost, first_package
 
 UNIT = "pegel-registry.service"
 
@@ -38,7 +38,7 @@ def deploy(*words: str | Path) -> str:
 @pytest.mark.ci
 def test_hosts_get_a_service_until_it_is_taken_away(tmp_path: Path) -> None:
     host = FakeHost(tmp_path / "root", tmp_path / "plan")
-    deploy("plan", *HOSTS, "--registry", "--output", host.plan)
+    deploy("plan", *HOSTS, *first_package(host.plan), "--registry", "--output", host.plan)
     deploy("plan", "--output", host.plan)  # the option stays
     assert "[schemas]" in (host.plan / "h1/requirements.txt").read_text()
     assert "8081" in (host.plan / "h1/ufw.profile").read_text()
@@ -61,7 +61,7 @@ def test_hosts_get_a_service_until_it_is_taken_away(tmp_path: Path) -> None:
 
 def test_an_installation_fails_if_the_registry_does_not_come_up(tmp_path: Path) -> None:
     host = FakeHost(tmp_path / "root", tmp_path / "plan")
-    deploy("plan", *HOSTS, "--registry", "--output", host.plan)
+    deploy("plan", *HOSTS, *first_package(host.plan), "--registry", "--output", host.plan)
     host.pages = ["", None]
     assert f"journalctl --unit {UNIT}" in host.install()
 
@@ -70,7 +70,14 @@ def test_an_installation_fails_if_the_registry_does_not_come_up(tmp_path: Path) 
 def test_kubernetes_gets_pods_whose_name_is_in_the_certificate(tmp_path: Path) -> None:
     import kubernetes_validate  # `make test` does not install it
 
-    deploy("kubernetes", "--image=pegel", "--namespace=logs", "--registry", "--output", tmp_path)
+    deploy(
+        "kubernetes",
+        "--image=localhost/pegel",
+        "--namespace=logs",
+        "--registry",
+        "--output",
+        tmp_path,
+    )
     documents = yaml.safe_load_all((tmp_path / "pegel.yaml").read_text())
     own = [each for each in documents if each["metadata"]["name"] == "pegel-registry"]
     assert [each["kind"] for each in own] == ["Service", "PodDisruptionBudget", "Deployment"]

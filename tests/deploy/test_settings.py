@@ -16,13 +16,16 @@ from pegel_deploy import hosts_folder
 from pegel_deploy.files import read
 from pegel_deploy.settings import SYNC_KEY, split_off, with_sync
 from pegel_tools.cli.main import pegel as command
+from tests.deploy.fake_host import first_package
 
 HOSTS = ("h1", "h2", "h3")
 SHARED, OF_H1 = "cluster.properties", "h1/etc/server.properties"
 
 
 def _run(output: Path, *words: str) -> Result:
-    return CliRunner().invoke(command, ["deploy", "plan", *words, "--output", str(output)])
+    return CliRunner().invoke(
+        command, ["deploy", "plan", *first_package(output), *words, "--output", str(output)]
+    )
 
 
 def _plan(output: Path, *words: str) -> str:
@@ -141,7 +144,7 @@ def test_a_setting_that_only_a_new_cluster_reads_is_pointed_out(output: Path) ->
 def test_hosts_get_the_packages_that_their_settings_need(output: Path) -> None:
     _add(output / SHARED, "schema.registry.url=http://localhost:8081\n")
     _plan(output)
-    assert (output / "h1/requirements.txt").read_text().startswith("pegel[schemas]==")
+    assert (output / "h1/requirements.txt").read_text().startswith("./placeholder.whl[schemas]")
 
 
 @pytest.mark.ci

@@ -118,12 +118,11 @@ def test_an_installed_package_has_everything(
     python, pegel = tmp_path / "venv" / "bin" / "python", tmp_path / "venv" / "bin" / "pegel"
     run(python, "-m", "pip", "install", "--quiet", wheels["checkout"], at=tmp_path)
     run(python, "-m", "dev.release_gate.smoke", at=wheels["checkout"].parents[1] / "clone")
-    # As messages advise. pip takes the extras of the installed package, and needs none on PyPI.
-    run(python, "-m", "pip", "install", "--quiet", "pytest", "pegel[tls]", at=tmp_path)
+    run(python, "-m", "pip", "install", "--quiet", "pytest", "cryptography", at=tmp_path)
     version = wheels["checkout"].name.split("-")[1]
     assert f"{version} (interpreted)" in run(pegel, "--version", at=tmp_path)
     run(python, "-c", _PAGE, at=tmp_path)
-    run(pegel, "deploy", "plan", "broker-1", at=tmp_path)
+    run(pegel, "deploy", "plan", "broker-1", f"--package={wheels['checkout']}", at=tmp_path)
     assert len(list(tmp_path.glob("pegel-hosts/grafana/*.json"))) == 9
     (tmp_path / "test_orders.py").write_text(_TEST)
     assert "1 passed" in run(python, "-m", "pytest", "-q", "test_orders.py", at=tmp_path)

@@ -421,7 +421,7 @@ def _token_problems(settings: Mapping[str, str]) -> Iterator[str]:
         if not url.startswith("file:///") and (problem := wrong_url(url)):
             yield f"{name}: {problem}"
     if places and (find_spec("jwt") is None or find_spec("cryptography") is None):
-        yield f"{KEYS_URL}: checking tokens needs two more packages: pip install 'pegel[oauth]'"
+        yield f"{KEYS_URL}: checking tokens needs two more packages: pip install cryptography pyjwt"
 
 
 def _unknown(name: str) -> str:

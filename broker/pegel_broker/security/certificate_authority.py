@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.ec import EllipticCurvePrivateKey
     from cryptography.x509 import Certificate, GeneralName
 
-MISSING = "creating certificates needs the package cryptography: pip install 'pegel[tls]'"
+MISSING = "creating certificates needs the package cryptography: pip install cryptography"
 # Validity of certificates, and the remaining validity at which a new one is issued.
 AUTHORITY_LIFE = timedelta(days=3650)
 NODE_LIFE, RENEWED_BEFORE = timedelta(days=825), timedelta(days=400)

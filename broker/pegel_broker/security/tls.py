@@ -53,7 +53,7 @@ _CLIENT_AUTH = {
 }
 _HOW_TO_PEM = (
     " (convert a JKS file to PKCS12 with `keytool -importkeystore -deststoretype pkcs12 …`; run "
-    "`pip install 'pegel[tls]'` so that it can be read)"
+    "`pip install cryptography` so that it can be read)"
 )
 # What an operator can do about each failure.
 _ADVICE = {

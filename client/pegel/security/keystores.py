@@ -27,7 +27,7 @@ def _as_pem(data: bytes, password: str) -> str:
         )
     except ImportError:
         raise PemError(
-            "it is in PKCS12 format, which needs the package cryptography: pip install 'pegel[tls]'"
+            "it is in PKCS12 format, which needs another package: pip install cryptography"
         ) from None
     try:
         store = pkcs12.load_pkcs12(data, password.encode() if password else None)

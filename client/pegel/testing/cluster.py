@@ -77,7 +77,7 @@ class LocalCluster:
         sasl: clients must authenticate; ``credentials`` are those of the initial user.
         rights: everybody except that user needs an ACL for every operation; implies ``sasl``.
         tls: use TLS for everything except the HTTP pages; clients trust ``authority``. Needs
-            ``pegel[tls]``.
+            the package ``cryptography``.
     """
 
     # The module that ``python -m`` runs to restart a node.

@@ -39,7 +39,7 @@ class ZooKeeper:
             from kazoo.client import KazooClient
         except ImportError:
             raise ContainerError(
-                "KAFKA_ZOOKEEPER_CONNECT needs another package: pip install 'pegel[image]'"
+                "KAFKA_ZOOKEEPER_CONNECT needs another package: pip install kazoo"
             ) from None
         servers, _, path = connect.strip().partition("/")
         self.addresses = addresses(servers)

@@ -222,7 +222,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="pegel-rolling-update-") as scratch:
         plan = options.plan or Path(scratch, "plan")
         if options.plan is None:
-            words = ["deploy", "kubernetes", "--image", "pegel", "--output", plan]
+            words = ["deploy", "kubernetes", "--image", "localhost/pegel", "--output", plan]
             subprocess.run([sys.executable, "-m", "pegel", *words], check=True, capture_output=True)
         problems = run(plan, (options.keep or Path(scratch, "pods")).resolve(), options.dns_lag)
     sys.exit("\n".join(problems) or 0)

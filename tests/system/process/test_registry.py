@@ -87,7 +87,7 @@ def test_a_missing_extra_says_what_to_install(
     up = ["up", "--registry", "--base-port", "0", "--data-dir", str(tmp_path / "new")]
     for words in ["registry"], up:
         done = CliRunner().invoke(command, words)
-        assert (done.exit_code, "pip install 'pegel[schemas]'" in done.stderr) == (1, True)
+        assert (done.exit_code, "pip install avro fastavro" in done.stderr) == (1, True)
 
 
 @pytest.mark.ci

@@ -8,6 +8,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterable, Mapping
 from typing import NamedTuple, TypeVar
 
+from pegel.addons.schemas.extra import INSTALL_COMMAND
 from pegel.addons.schemas.framing import Framed
 from pegel.addons.schemas.reading import Reading
 from pegel.addons.schemas.registry import (
@@ -28,7 +29,7 @@ DATA_MAX = 1 << 20
 _KEPT_MAX, _KEPT_EACH = 16 << 20, 4096
 # Seconds until retrying, if the registry did not respond or did not know a schema.
 _ASK_AGAIN = 10.0
-_INSTALL = "decoding it needs two more packages: pip install 'pegel[schemas]'"
+_INSTALL = f"decoding it needs more packages: {INSTALL_COMMAND}"
 
 T = TypeVar("T")
 Read = Callable[[bytes], tuple[str, object]]

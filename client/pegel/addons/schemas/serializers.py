@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from pegel.addons.schemas.extra import INSTALL_COMMAND
 from pegel.addons.schemas.framing import (
     KEY_HEADER,
     VALUE_HEADER,
@@ -171,7 +172,7 @@ def _extra() -> Iterator[None]:
     try:
         yield
     except ImportError as error:
-        error.add_note("it comes with: pip install 'pegel[schemas]'")
+        error.add_note(f"it comes with: {INSTALL_COMMAND}")
         raise
 
 

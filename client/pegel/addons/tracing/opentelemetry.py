@@ -65,7 +65,7 @@ class OpenTelemetry(ProducerInterceptor[Any, Any], ConsumerInterceptor[Any, Any]
         try:
             from opentelemetry import trace as found
         except ImportError as error:
-            error.add_note("it comes with: pip install 'pegel[opentelemetry]'")
+            error.add_note("it comes with: pip install opentelemetry-api")
             raise
         self._tracer = found.get_tracer("pegel", current_version(), tracer_provider, _CONVENTIONS)
         self._client: ClientInfo | None = None

@@ -213,7 +213,7 @@ def test_missing_packages_are_reported_with_the_install_command(
 ) -> None:
     data = avro(registry, TEXT, "a")
     monkeypatch.setitem(sys.modules, "pegel.addons.schemas.avro_data", None)
-    assert "pip install 'pegel[schemas]'" in read(registry, data)[0].remark
+    assert "pip install avro fastavro" in read(registry, data)[0].remark
 
 
 def test_an_unavailable_registry_is_not_asked_again_for_a_while(registry: SchemaRegistry) -> None:

@@ -454,4 +454,4 @@ def test_without_the_packages() -> None:
     found = subprocess.run(
         [sys.executable, "-c", code], capture_output=True, text=True, check=True
     ).stdout
-    assert found.count("pip install 'pegel[schemas]'") == 3
+    assert found.count("pip install avro fastavro") == 3

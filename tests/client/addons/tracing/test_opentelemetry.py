@@ -231,4 +231,4 @@ def test_without_the_package() -> None:
     found = subprocess.run(
         [sys.executable, "-c", code], capture_output=True, text=True, check=True
     ).stdout
-    assert "pip install 'pegel[opentelemetry]'" in found
+    assert "pip install opentelemetry-api" in found

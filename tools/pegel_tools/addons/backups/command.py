@@ -65,7 +65,7 @@ def backup() -> None:
     """Back up a cluster, and restore it to a chosen time.
 
     BACKUP is a directory, or s3://BUCKET/FOLDER of an S3-compatible store. For that, install
-    pegel[s3] and set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL.
+    obstore with pip, and set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_ENDPOINT_URL.
 
     \b
     pegel backup create /backup/pegel    run it regularly: copies only what is new

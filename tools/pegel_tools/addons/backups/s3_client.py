@@ -1,6 +1,6 @@
 """Requests to an S3-compatible store: its address, its keys, retries and errors.
 
-Everything that depends on how ``obstore`` behaves is here. Needs ``pegel[s3]``.
+Everything that depends on how ``obstore`` behaves is here. Needs the extra ``s3``.
 """
 
 from __future__ import annotations

@@ -153,9 +153,7 @@ def open_store(
     try:
         from pegel_tools.addons.backups.s3 import S3Bucket
     except ImportError:
-        raise BackupError(
-            "backups to S3 need the package obstore: pip install 'pegel[s3]'"
-        ) from None
+        raise BackupError("backups to S3 need another package: pip install obstore") from None
     return S3Bucket(
         place[len(S3) :], os.environ if environment is None else environment, create=create
     )

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from importlib.util import find_spec
 
+from pegel.addons.schemas.extra import INSTALL_COMMAND
+
 _MODULES = ("avro", "jsonschema", "google.protobuf", "grpc_tools")
 
 
@@ -13,4 +15,4 @@ def missing_extra() -> str:
         is_complete = all(find_spec(name) is not None for name in _MODULES)
     except ImportError:  # of a parent package
         is_complete = False
-    return "" if is_complete else "the schema registry needs: pip install 'pegel[schemas]'"
+    return "" if is_complete else f"the schema registry needs: {INSTALL_COMMAND}"

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from pegel.addons.schemas.extra import INSTALL_COMMAND
 from pegel.runtime.untrusted_text import decode_text
 from pegel_tools.addons.schemas.copies import CopiedLines
 from pegel_tools.addons.schemas.option import chosen_registry, schema_registry_option
@@ -131,7 +132,7 @@ def _encoder(registry: Registry, subject: str, new: New | None, message: str | N
     except SchemaRegistryError as error:
         problem = str(error)
     except ImportError:
-        problem = "writing with a schema needs more packages: pip install 'pegel[schemas]'"
+        problem = f"writing with a schema needs more packages: {INSTALL_COMMAND}"
     except Exception as error:  # libraries raise anything for a schema that they cannot use
         problem = f"the schema cannot be used: {error}"
     return fail(f"{subject}: {' '.join(problem.split())}")

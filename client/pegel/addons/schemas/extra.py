@@ -1,0 +1,5 @@
+"""How to install what the extra ``schemas`` needs."""
+
+INSTALL_COMMAND = (
+    "pip install avro fastavro googleapis-common-protos grpcio-tools jsonschema protobuf"
+)
