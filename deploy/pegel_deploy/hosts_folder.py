@@ -4,11 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from importlib.metadata import PathDistribution
-from io import BytesIO
 from pathlib import Path
-from zipfile import BadZipFile, ZipFile
-from zipfile import Path as ZipPath
 
 from pegel_broker.local_cluster.layout import new_cluster_id
 from pegel_broker.security.certificate_authority import needs_renewal
@@ -74,12 +70,6 @@ def write_plan(
     found = _Settings(output, plan, sync)
     package = package or _planned_package(output, earlier.package)
     wheel = package.read_bytes()
-    lacking = _lacking_services(wheel)
-    if registry and "registry" in lacking:
-        raise PlanError(
-            f"{package.name} has no schema registry: give --no-registry as well, which removes "
-            "the registry from each host and keeps its schemas, or give another --package"
-        )
 
     output.mkdir(mode=0o700, parents=True, exist_ok=True)
     authority = Authority(output, f"Pegel {plan.cluster_id}")
@@ -108,8 +98,6 @@ def write_plan(
         _write_service(output / host.name, options, needed, wheel)
     notes = [*changed, *found.notes(), *_notes(plan, options)]
     notes += _new_hosts(hosts, known)
-    if "mirror" in lacking:
-        notes.append(f"{options.package} has no mirror, so hosts that run one will refuse it")
     return plan, notes
 
 
@@ -143,21 +131,6 @@ def _deleted_folders(output: Path, earlier: Options, staying: Collection[str]) -
                 "without any settings of your own. If that host has left, delete its folder, and "
                 "name the hosts that stay"
             )
-
-
-def _lacking_services(wheel: bytes) -> set[str]:
-    """The commands of services that the wheel does not have, as after a rollback.
-
-    If the wheel cannot be read, each host finds that out before it changes anything.
-    """
-    try:
-        with ZipFile(BytesIO(wheel)) as archive:
-            folder = next(name for name in archive.namelist() if ".dist-info/" in name)
-            package = PathDistribution(ZipPath(archive, f"{folder.partition('/')[0]}/"))
-            commands = package.entry_points.select(group="pegel.commands").names
-    except (BadZipFile, StopIteration):
-        return set()
-    return {"mirror", "registry"} - commands
 
 
 def _earlier_options(output: Path) -> tuple[Options, list[str]]:
@@ -368,7 +341,7 @@ def _write_monitoring(output: Path, plan: ClusterPlan, trusted: str) -> None:
 
 
 def _write_service(home: Path, options: Options, requirements: str, wheel: bytes) -> None:
-    unit = planning.unit_of_release(files.template("pegel.service"), options.package)
+    unit = files.template("pegel.service")
     save(home / options.package, wheel)
     for name, text in {
         **planning.firewall_files(options.brokers, registry=options.registry),

@@ -30,7 +30,6 @@ import urllib.request
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -50,15 +49,8 @@ _CERTIFICATE_EXPIRED = 10  # OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED
 _ALIVE = ("start", "running")  # of the sub-states of a service
 _SETTING = re.compile(r"^[ \t]*([^#!\s=:]+)[ \t]*[=: \t](.*)", re.MULTILINE)
 _PRIVATE = re.compile(r"password|secret|jaas|\.key$|user\.info")
-# What `pegel server --check` does in earlier releases, which do not have that option.
-_EARLIER_CHECK = """
-import sys, click
-from pegel_broker.node.server_command import read_config
-try:
-    read_config(sys.argv[1])
-except click.UsageError as error:
-    sys.exit(error.message)
-"""
+# In the output of `pegel --version`: a release that does not work together with later ones.
+_TOO_OLD = re.compile(r"version (0\.[0-7]\.\S+)")
 
 
 class InstallError(Exception):
@@ -210,15 +202,8 @@ def changes(before: Mapping[str, str], after: Mapping[str, str]) -> Iterator[str
 
 def can_spare(node: Node, health: Mapping[str, Any]) -> bool:
     """``health``: from `pegel cluster health --json`, which lists the nodes that are relied on."""
-    if "spare" in health:
-        return health["spare"] is not None and bool(_sparing(node, health).get("can_spare", True))
-    # Releases up to 0.7.0 lack that answer. Brokers differ in retention until the last host has a
-    # new one, so that must not stop us.
-    problems = health.get("problems", ())
-    kinds = {p.get("kind") for p in problems if p.get("health") != "healthy"}
-    is_well = health.get("health") == "healthy" or kinds == {"retention differs"}
-    needs_all = any(p.get("kind") == "no spare replica" for p in problems)
-    return (is_well and not needs_all) or node.node_id in (health.get("can_lose") or ())
+    is_known = health.get("spare") is not None
+    return is_known and bool(_sparing(node, health).get("can_spare", True))
 
 
 def _sparing(node: Node, health: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -290,8 +275,8 @@ class Installer:
                 self._check_edits(node)
             self._check_certificates()
             self._prepare_release()
+            self._check_releases()
             self._check_settings()
-            self._check_services()
             stale = [node for node in self._nodes if not self._is_up_to_date(node)]
             if stale:
                 self._wait_until_spared(stale[0])
@@ -423,31 +408,32 @@ class Installer:
             shutil.rmtree(trial, ignore_errors=True)
 
     def _problems(self, file: Path) -> str:
-        if self._requirement.startswith("./pegel-0.1."):
-            return ""  # that release has no way to check settings without starting
-        run = partial(
-            self._system.run, check=False, user=USER, group=USER, extra_groups=[], cwd="/"
+        command = self._release / "bin/pegel", "server", "--config", file, "--check"
+        done = self._system.run(
+            *command, check=False, user=USER, group=USER, extra_groups=[], cwd="/"
         )
-        programs = self._release / "bin"
-        done = run(programs / "pegel", "server", "--config", file, "--check")
-        if "No such option" in done.stderr:
-            done = run(programs / "python", "-c", _EARLIER_CHECK, file)
         problems = done.stderr.rpartition("Error: ")[2].strip() or f"exit code {done.returncode}"
         return problems if done.returncode else ""
 
-    def _check_services(self) -> None:
-        """An earlier release may lack the command of a service, which would then stay down."""
-        run = partial(self._system.run, check=False)
-        needed = {}
-        if (self._folder / REGISTRY).exists():
-            needed["registry"] = "plan again with --no-registry"
-        if self._mirror("is-active") or self._mirror("is-enabled"):
-            needed["mirror"] = f"run it elsewhere, and `systemctl disable --now {MIRROR}` here"
-        for command, advice in needed.items():
-            if run(self._release / "bin/pegel", command, "--help").returncode:
-                raise InstallError(
-                    f"{self._requirement} has no `pegel {command}`, which this host runs: {advice}"
-                )
+    def _check_releases(self) -> None:
+        if old := self._too_old(self._release):
+            raise InstallError(
+                f"these files cannot install Pegel {old}: plan again with a --package of 0.8.0 or "
+                "later"
+            )
+        if any(map(self._is_active, self._nodes)) and (old := self._too_old(self._current)):
+            raise InstallError(
+                f"this host runs Pegel {old}, which does not work together with the new release: "
+                "upgrade all hosts to 0.8.0 first, or stop Pegel on all hosts "
+                "(`systemctl stop 'pegel*'`) and then install on each"
+            )
+
+    def _too_old(self, release: Path) -> str:
+        """The version in this virtual environment if it is older than 0.8.0, else ""."""
+        found = _TOO_OLD.search(
+            self._system.run(release / "bin/pegel", "--version", check=False).stdout
+        )
+        return found[1] if found else ""
 
     def _is_up_to_date(self, node: Node) -> bool:
         """Only a process that was started here is known to have these files."""
@@ -501,12 +487,9 @@ class Installer:
             "PEGEL_PASSWORD": password,
             "PEGEL_TLS_CA": str(self._folder / "etc/authority.pem"),
         }
-        for release in self._release, self._current:  # 0.1.0 cannot tell
-            command = release / "bin/pegel", "cluster", what, "--json"
-            with suppress(ValueError):
-                return dict(
-                    json.loads(self._system.run(*command, check=False, env=environment).stdout)
-                )
+        command = self._release / "bin/pegel", "cluster", what, "--json"
+        with suppress(ValueError):
+            return dict(json.loads(self._system.run(*command, check=False, env=environment).stdout))
         return {}
 
     # -- changes

@@ -367,16 +367,6 @@ def firewall_files(brokers: int = 1, *, registry: bool = False) -> dict[str, str
     }
 
 
-def unit_of_release(unit: str, package: str) -> str:
-    """The systemd unit for this package: release 0.1.0 never tells systemd that it is ready."""
-    if not package.startswith("pegel-0.1.0-"):
-        return unit
-    # A node of a newer release runs until this one replaces it: its watchdog has to hear it.
-    return unit.replace("Type=notify", "Type=exec\nNotifyAccess=main").replace(
-        "WatchdogSec=30", "WatchdogSec=0"
-    )
-
-
 def unit_of_further_brokers(unit: str) -> str:
     """The systemd unit ``pegel@2`` of a host's second broker, and so on, from that of the first."""
     return unit.replace("server.properties", "broker-%i.properties").replace(

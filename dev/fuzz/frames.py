@@ -18,6 +18,7 @@ from pegel.protocol.codec import encode_request, encode_response
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel.runtime.version import NUMBER
 from pegel_broker.handlers.registry import advertised
 from pegel_controller.addons.locks.extension import LOCKS_EXTENSION
 from pegel_controller.metadata.wire import Wire
@@ -208,7 +209,9 @@ def rpc_body(cls: type, r: Random) -> list[object]:
 
 
 def hello(role: str, node_id: int, cluster_id: str = "") -> bytes:
-    return encode_frame(Kind.REQUEST, 1, "hello", HelloRequest(node_id, role, cluster_id).to_wire())
+    return encode_frame(
+        Kind.REQUEST, 1, "hello", HelloRequest(node_id, role, cluster_id, version=NUMBER).to_wire()
+    )
 
 
 def rpc_requests(r: Random) -> list[bytes]:

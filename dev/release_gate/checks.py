@@ -16,9 +16,7 @@ from dev.support import skip_guard
 from dev.support.page_steps import Interrupt, Run, steps
 from dev.support.walkthrough import Reader
 from grafana.programs import find
-from pegel_bench.chaos.releases import LATEST, PREVIOUS
 
-_UPGRADES = "tests/system/process/test_upgrade.py"
 _CHAOS = ("--rounds", "8", "--seed", "1")
 _NO_SKIPS = {skip_guard.VARIABLE: "1"}
 _FETCH = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1]).read().decode())"
@@ -77,13 +75,12 @@ def _chaos(installation: Installation) -> None:
 
 def _old_data(installation: Installation) -> None:
     _with_earlier_releases(
-        installation, f"{_UPGRADES}::test_an_upgrade", "tests/broker/log/test_format_3.py"
+        installation, "tests/system/process/test_old_data.py", "tests/broker/log/test_format_3.py"
     )
 
 
 def _upgrade_and_rollback(installation: Installation) -> None:
-    test = f"{_UPGRADES}::test_an_upgrade_from_a_recent_release_and_back"
-    _with_earlier_releases(installation, f"{test}[{PREVIOUS}]", f"{test}[{LATEST}]")
+    _with_earlier_releases(installation, "tests/system/process/test_upgrade.py")
 
 
 @contextlib.contextmanager

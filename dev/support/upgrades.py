@@ -17,11 +17,11 @@ import pytest
 from dev.support.load import PATIENCE, Load
 from dev.support.tiers import marked
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import LATEST, PACKAGES, PREVIOUS, RECENT, SERVER, Release, missing
+from pegel_bench.chaos.releases import LATEST, PACKAGES, RECENT, SERVER, Release, missing
 
 ROOT = Path(__file__).parents[2]
-# For ``parametrize``. CI takes the oldest and the two newest, so a release makes it no longer.
-RECENT_CASES = marked(RECENT, pytest.mark.nightly, except_for=[RECENT[0], PREVIOUS, LATEST])
+# For ``parametrize``. CI takes the oldest and the newest, so a release makes it no longer.
+RECENT_CASES = marked(RECENT, pytest.mark.nightly, except_for=[RECENT[0], LATEST])
 
 
 def sources_of(release: str, folder: Path) -> Path:
@@ -81,6 +81,13 @@ class Nodes:
             text=True,
             env=os.environ | {"PYTHONPATH": paths},
         )
+
+    def start_all(self, sources: Path, *options: str) -> None:
+        """Starts the brokers, and waits until they serve."""
+        for n in self.clients:
+            self.start(n, sources, *options)
+        for n in self.clients:
+            self.ready(n)
 
     def ready(self, n: int) -> None:
         """Waits until the node serves. Has its own deadline, as nothing can cancel a thread."""

@@ -48,8 +48,7 @@ LAG_LIMITS = ((0, "green"), (60, "orange"))
 
 
 def consumer_lag(matchers: str) -> Panel:
-    # Brokers of earlier releases have only the second metric.
-    waiting = f"pegel_group_waiting_seconds{{{matchers}}} or pegel_group_lag_seconds{{{matchers}}}"
+    waiting = f"pegel_group_waiting_seconds{{{matchers}}}"
     lately = f"last_over_time(pegel_group_lag_records{{{matchers}}}[2m])"
     doubts = (
         f"{lately} unless on (group, topic) ({waiting})",  # a coordinator is moving

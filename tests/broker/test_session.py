@@ -33,9 +33,7 @@ class OneEntryAtATime:
         self.fetched: list[int] = []
         self.fetched_applied: list[int] = []
 
-    async def call(
-        self, method: str, request: Wire, timeout: float, *, retry_sent: bool = True
-    ) -> Wire:
+    async def call(self, method: str, request: Wire, timeout: float) -> Wire:
         await asyncio.sleep(0)
         match request:
             case m.RegisterBrokerRequest():

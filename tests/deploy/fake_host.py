@@ -23,11 +23,10 @@ class FakeHost(System):
 
     def __init__(self, root: Path, plan: Path) -> None:
         self.root, self.plan = root, plan
-        self.health: dict[str, Any] = {"health": "healthy"}
+        self.health: dict[str, Any] = {"health": "healthy", "spare": []}
         self.pages: list[str | None] = [""]
         self.listening = set(HOSTS)
         self.crashes = False
-        self.lacking: set[str] = set()  # commands that the release does not have
         self.mirror_runs = self.mirror_restarts = self.mirror_is_enabled = True
         self.registry_restarts = 0
         self.restarts: list[str] = []
@@ -92,8 +91,6 @@ class FakeHost(System):
                 return subprocess.CompletedProcess(command, done.exit_code, "", done.stderr)
             case ["pegel", "cluster", "health", "--json"]:
                 output = json.dumps(self.health)
-            case ["pegel", name, "--help"]:
-                return subprocess.CompletedProcess(command, 2 * (name in self.lacking), "", "")
             case ["systemctl", "is-enabled", "--quiet", "pegel-mirror.service"]:
                 return subprocess.CompletedProcess(command, int(not self.mirror_is_enabled), "", "")
             case ["systemctl", "is-active", "--quiet", "pegel-mirror.service"]:

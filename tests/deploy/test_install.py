@@ -15,11 +15,9 @@ import pytest
 
 from pegel_deploy import install
 from pegel_deploy.install import REGISTRY, read_settings
-from pegel_tools.health.config_mismatch import settings_problems
-from pegel_tools.health.problem import document
 from tests.deploy.fake_host import HOSTS, FakeHost, first_package, run_pegel
 
-ONE_IS_DOWN = {"health": "degraded", "can_lose": [], "problems": [{"text": "broker 3 is down"}]}
+ONE_IS_DOWN = {"health": "degraded", "spare": None, "problems": [{"text": "broker 3 is down"}]}
 SETTINGS = """
 cluster.id=ours
 node.id=1
@@ -118,22 +116,6 @@ def test_it_returns_when_the_replicas_are_in_sync(host: FakeHost) -> None:
     assert "hunter2" not in host.said
 
 
-@pytest.mark.parametrize("service", ["registry", "mirror"])
-def test_a_release_without_the_command_of_a_service_is_refused(
-    host: FakeHost, service: str
-) -> None:
-    (host.root / "etc/pegel/mirror.toml").touch()
-    _add_registry(host)
-    host.lacking = {service}
-    assert f"has no `pegel {service}`, which this host runs" in host.refusal()
-
-
-def test_a_mirror_that_is_turned_off_needs_no_command(host: FakeHost) -> None:
-    (host.root / "etc/pegel/mirror.toml").touch()
-    host.lacking, host.mirror_runs, host.mirror_is_enabled = {"mirror"}, False, False
-    assert host.install() == ""
-
-
 def test_a_mirror_that_does_not_come_back_fails_the_installation(host: FakeHost) -> None:
     (host.root / "etc/pegel/mirror.toml").touch()
     _set(host, "log.retention.hours=48")
@@ -227,22 +209,9 @@ def test_a_node_stops_only_if_the_cluster_can_spare_it(planned: FakeHost) -> Non
     assert "cannot spare node 1 now: broker 3 is down" in planned.refusal()
     assert planned.install(now=True) == ""
     _plan(planned, "--brokers=2")
-    planned.health = ONE_IS_DOWN | {"can_lose": [1]}
+    planned.health = ONE_IS_DOWN | {"spare": []}
     assert planned.install() == ""
     assert planned.restarts == ["pegel", "pegel", "pegel", "pegel@2"]
-
-
-def test_a_new_retention_reaches_the_second_host_too(host: FakeHost) -> None:
-    """The first host has made the cluster degraded. With a topic of one replica, no node could
-    fail unnoticed, but that was so while it was healthy as well."""
-    _set(host, "log.retention.hours=720")
-    hours = {1: {"log.retention.hours": "168"}, 2: {"log.retention.hours": "720"}}
-    differs = list(map(document, settings_problems(hours)))
-    down = {"health": "degraded", "kind": "broker down", "text": "broker 3 is down"}
-    host.health = {"health": "degraded", "can_lose": [], "problems": [*differs, down]}
-    assert "broker 3 is down" in host.refusal()
-    host.health["problems"] = differs
-    assert host.install() == ""
 
 
 @pytest.mark.ci
@@ -280,6 +249,7 @@ def test_the_commands_of_a_first_installation(empty: FakeHost) -> None:
         "useradd --system --home-dir=/var/lib/pegel --shell=/usr/sbin/nologin pegel",
         f"{sys.executable} -m venv --clear RELEASE",
         pip,
+        "RELEASE/bin/pegel --version",
         check,
         "sync --file-system RELEASE",
         "systemctl daemon-reload",
@@ -351,16 +321,19 @@ def test_settings_are_read_however_an_editor_saved_them(tmp_path: Path, encoding
     assert read_settings(tmp_path / "file") == {"a": "1,2", "b": "3"}
 
 
-def test_each_release_checks_its_settings_as_well_as_it_can(host: FakeHost) -> None:
+def test_a_refused_setting_names_the_installed_file(host: FakeHost) -> None:
     host.answers["pegel server"] = (2, "", f"Usage\nError: {host.root}/etc/pegel.check/key\n")
     assert "/etc/pegel/key" in host.refusal().splitlines()
-    host.answers["pegel server"] = (2, "", "Error: No such option: --check")
-    assert host.install() == ""
-    earlier = f"RELEASE/bin/python -c {install._EARLIER_CHECK} /etc/pegel.check/server.properties"
-    host.answers[earlier] = (1, "", "")
-    assert host.refusal()
-    (host.plan / "h1/requirements.txt").write_text("./pegel-0.1.0.whl")
-    (host.plan / "h1/pegel-0.1.0.whl").touch()
+
+
+def test_a_release_before_0_8_0_is_neither_installed_nor_joined(host: FakeHost) -> None:
+    _set(host, "log.retention.hours=48")
+    host.answers["RELEASE/bin/pegel --version"] = (0, "pegel, version 0.7.0 (compiled)\n", "")
+    assert "cannot install Pegel 0.7.0" in host.refusal()
+    host.answers["RELEASE/bin/pegel --version"] = (0, "pegel, version 0.10.0\n", "")
+    host.answers["/opt/pegel/bin/pegel --version"] = (0, "pegel, version 0.7.0\n", "")
+    assert "upgrade all hosts to 0.8.0 first, or stop" in host.refusal()
+    host.answers["/opt/pegel/bin/pegel --version"] = (0, "pegel, version 0.8.0\n", "")
     assert host.install() == ""
 
 
@@ -378,11 +351,10 @@ def test_an_upgrade_keeps_the_packages_that_the_operator_has_added(host: FakeHos
     ]
 
 
-def test_the_running_release_reports_the_health_if_the_new_one_cannot(host: FakeHost) -> None:
+def test_the_health_is_asked_for_as_the_admin(host: FakeHost) -> None:
     _set(host, "log.retention.hours=48")
-    host.answers["RELEASE/bin/pegel cluster"] = (2, "", "No such command")
     assert host.install() == ""
-    assert host.options["/opt/pegel/bin/pegel cluster health --json"]["env"] == {
+    assert host.options["RELEASE/bin/pegel cluster health --json"]["env"] == {
         "PEGEL_BOOTSTRAP": "h2:9092,h1:9092",
         "PEGEL_USER": "admin",
         "PEGEL_PASSWORD": "pass: word",
@@ -401,7 +373,10 @@ def test_only_one_of_two_controllers_stops_without_asking(host: FakeHost) -> Non
 def test_the_cluster_has_to_spare_each_broker_of_a_host(host: FakeHost) -> None:
     second = f"{SETTINGS}node.id=1001\ndata.dir=/var/lib/pegel-2"
     (host.plan / "h1/etc/broker-2.properties").write_text(second)
-    host.restarts, host.health = ["pegel@2", "pegel"], ONE_IS_DOWN | {"can_lose": [1]}
+    host.restarts, host.health = (
+        ["pegel@2", "pegel"],
+        ONE_IS_DOWN | {"spare": [{"node": 1001, "can_spare": False}]},
+    )
     assert "1001" in host.install()
     assert host.restarts == ["pegel@2", "pegel", "pegel"]
 

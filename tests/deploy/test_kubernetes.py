@@ -15,7 +15,7 @@ from click.testing import CliRunner
 from cryptography import x509
 
 import pegel_deploy
-from dev.support.earlier_release import deploy_of_format_3
+from dev.support.earlier_release import deploy_of
 from pegel.runtime.parsing import properties_file
 from pegel_bench.chaos.lan import why_not
 from pegel_bench.chaos.releases import RELEASES, missing
@@ -193,7 +193,7 @@ def test_options_stay_until_they_are_given_again(tmp_path: Path) -> None:
 def test_a_folder_of_the_last_release_keeps_its_options(tmp_path: Path) -> None:
     output = tmp_path / "plan"
     chosen = f"--image={IMAGE} --namespace=logs --nodes=5 --storage=1Ti --output={output}"
-    deploy_of_format_3(tmp_path, "kubernetes", *chosen.split())
+    deploy_of("0.2.0.dev2", tmp_path, "kubernetes", *chosen.split())
     before = properties_file.parse((output / "server.properties").read_text())
     assert "now run" in _again(output)
     assert (

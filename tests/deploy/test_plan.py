@@ -150,18 +150,6 @@ def test_hosts_never_install_pegel_by_its_name(tmp_path: Path) -> None:
     assert not (tmp_path / "plan").exists()
 
 
-def test_systemd_does_not_wait_for_a_release_that_never_says_it_is_ready(tmp_path: Path) -> None:
-    for version, kind, watchdog in ("0.1.0", "exec", "0"), ("0.2.0", "notify", "30"):
-        package = tmp_path / f"pegel-{version}-py3-none-any.whl"
-        package.touch()
-        assert _plan(tmp_path / "plan", "broker-1", "--package", str(package)) == ""
-        for unit in "pegel.service", "pegel@.service":
-            lines = (tmp_path / "plan/broker-1" / unit).read_text().splitlines()
-            assert {f"Type={kind}", f"WatchdogSec={watchdog}"} <= set(lines)
-            # Without it, systemd would not hear the node that still runs, and kill it.
-            assert kind == "notify" or "NotifyAccess=main" in lines
-
-
 @pytest.mark.parametrize(
     "encoding", marked(["utf-8-sig", "utf-16", "latin-1"], pytest.mark.ci, except_for=["utf-8-sig"])
 )

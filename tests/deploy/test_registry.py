@@ -6,7 +6,6 @@ import os
 import shlex
 import subprocess
 import sys
-import zipfile
 from pathlib import Path
 
 import pytest
@@ -217,25 +216,6 @@ def test_a_registry_that_names_only_zookeeper_finds_a_broker_there(
     monkeypatch.setattr(container.signal, "signal", lambda *_: None)
     container.main()
     assert "--bootstrap kafka:1" in shlex.join(started)
-
-
-def _wheel(folder: Path, *commands: str) -> Path:
-    wheel = folder / "pegel-0.1.0-py3-none-any.whl"
-    lines = "".join(f"{command} = pegel:main\n" for command in commands)
-    with zipfile.ZipFile(wheel, "w") as archive:
-        archive.writestr("pegel-0.1.0.dist-info/entry_points.txt", f"[pegel.commands]\n{lines}")
-    return wheel
-
-
-@pytest.mark.ci
-def test_a_rollback_cannot_keep_a_registry_that_the_release_lacks(tmp_path: Path) -> None:
-    plan = "plan", "--output", str(tmp_path / "plan")
-    deploy(*plan, *HOSTS, "--registry", "--package", _wheel(tmp_path, "registry", "mirror"))
-    old = "--package", str(_wheel(tmp_path, "server"))
-    refused = CliRunner().invoke(pegel, ["deploy", *plan, *old])
-    assert refused.exit_code == 1
-    assert "give --no-registry" in refused.output
-    assert "has no mirror" in deploy(*plan, *old, "--no-registry")
 
 
 @pytest.mark.process

@@ -92,7 +92,7 @@ def test_a_compiled_wheel_reads_and_writes_the_same_records(tmp_path: Path) -> N
     compiled("-c", _READ)
 
     # The simulation cannot look inside compiled code, so the history has to equal a checked one.
-    # With a full follower, it imitates earlier releases by replacing functions.
+    # With a full follower, it replaces a function of the disk.
     seeds = [f"--seed={seed}" for seed in range(6) if not has_full_follower(seed)]
     digests = ("-m", "dev.simulation.cluster", "--digest", *seeds)
     assert compiled(*digests) == _python(*digests)

@@ -285,28 +285,22 @@ class Campaign:
         copying = TransactionalCopy(
             cluster.bootstrap, topic, self._options.partitions, f"{number}", rest
         )
-        sharing = None
-        if not release:  # earlier releases have no share groups
-            sharing = ShareGroupLoad(
-                cluster.bootstrap, topic, self._options.partitions, f"{number}"
-            )
-            sharing.start()
+        sharing = ShareGroupLoad(cluster.bootstrap, topic, self._options.partitions, f"{number}")
+        sharing.start()
         load.start()
         copying.start()
         try:
             with contextlib.closing(Busy()) as busy:
                 self._play(Scene(cluster, topic, random), names, load, one, busy)
             self._judge_transactions(copying, one)
-            if sharing is not None:
-                self._judge_jobs(sharing, load, one)
+            self._judge_jobs(sharing, load, one)
             if not one.findings:
                 with contextlib.suppress(PegelError):
                     asyncio.run(_delete(cluster.bootstrap, topic, copying.target))
         except BaseException:  # usually Ctrl-C: do not wait for what they are doing
             load.abandon()
             copying.abandon()
-            if sharing is not None:
-                sharing.abandon()
+            sharing.abandon()
             raise
         self._tell(one)
         return one

@@ -11,7 +11,7 @@ from functools import partial
 from pegel_bench.chaos import faults as shared
 from pegel_bench.chaos.health_promise import wait_until_spared
 from pegel_bench.chaos.lan import why_not
-from pegel_bench.chaos.releases import RELEASES, missing
+from pegel_bench.chaos.releases import LATEST, missing
 from pegel_bench.chaos.scene import FAULTS, HOST_FAULTS, Scene, fault
 
 __all__ = ["HOST_FAULTS", "shared"]
@@ -181,28 +181,12 @@ def replaced_disk_and_old_log(scene: Scene) -> None:
 # -- upgrades
 
 
-def _upgrade(scene: Scene, release: str) -> None:
+@_host_fault(_NEEDS or missing(LATEST), begins_with=LATEST)
+def rolling_upgrade(scene: Scene) -> None:
+    """One node after the other is upgraded from the last release."""
     nodes = sorted(scene.cluster.nodes)
     scene.random.shuffle(nodes)
-    scene.now(f"a rolling upgrade from {RELEASES[release]}")
+    scene.now(f"a rolling upgrade from {LATEST}")
     for node_id in nodes:
         scene.hosts.upgrade(node_id)
         scene.wait(0, 1)
-
-
-@_host_fault(_NEEDS or missing(RELEASES["format-1"]), begins_with=RELEASES["format-1"])
-def upgrade_from_format_1(scene: Scene) -> None:
-    """One node after the other is upgraded from a release that writes format 1."""
-    _upgrade(scene, "format-1")
-
-
-@_host_fault(_NEEDS or missing(RELEASES["format-2"]), begins_with=RELEASES["format-2"])
-def upgrade_from_format_2(scene: Scene) -> None:
-    """One node after the other is upgraded from a release that writes format 2."""
-    _upgrade(scene, "format-2")
-
-
-@_host_fault(_NEEDS or missing(RELEASES["format-3"]), begins_with=RELEASES["format-3"])
-def upgrade_from_format_3(scene: Scene) -> None:
-    """One node after the other is upgraded from a release that writes format 3."""
-    _upgrade(scene, "format-3")

@@ -1,4 +1,4 @@
-"""Earlier releases, built from the project's own history, for rolling upgrades."""
+"""Earlier releases, built from the project's own history, for tests of upgrades."""
 
 from __future__ import annotations
 
@@ -33,10 +33,11 @@ RELEASES = {
     "format-2": COMMITS["0.2.0.dev1"],
     "format-3": COMMITS["0.2.0.dev2"],
 }
-# Upgrades are tested from each release since 0.2.0. All write format 3.
+# The releases with a mirror and a schema registry.
 RECENT = tuple(COMMITS.values())[list(COMMITS).index("0.2.0") :]
-# The last two releases that are not development builds.
-PREVIOUS, LATEST = [commit for name, commit in COMMITS.items() if ".dev" not in name][-2:]
+# The releases whose nodes work together with today's.
+PEERS = tuple(COMMITS.values())[list(COMMITS).index("0.8.0") :]
+LATEST = PEERS[-1]
 _ROOT = Path(__file__).resolve().parents[3]
 
 

@@ -68,7 +68,6 @@ def _cpu_for_each(what: str) -> Figure:
 # In every ack mode, the clock of a rate runs until the replicas have the records.
 MEGABYTES = Figure("mb_per_s", "", "MB/s", less_is_better=False)
 # Only programs get this one, and only with acks=1: it is an older name of MEGABYTES.
-REPLICATED = Figure("replicated_mb_per_s", "replicated", "MB/s", less_is_better=False)
 # Until the last response. With acks=1, a cluster can keep that rate up only for a while.
 _ACKNOWLEDGED_RATE = Figure("acknowledged_mb_per_s", "acked", "MB/s", less_is_better=False)
 RECORDS = _rate("records_per_s", "records/s")
@@ -218,11 +217,6 @@ HEADLINE: dict[str, tuple[str, ...]] = {
     ),
     "sweep": ("requests_per_s", "cpu_us_per_request"),
 }
-
-
-def older_names(workload: str) -> tuple[Figure, ...]:
-    """The figures that JSON's ratios and the metrics have besides those that people see."""
-    return (REPLICATED,) if workload == "throughput" else ()
 
 
 def figure_of(workload: str, name: str) -> Figure:

@@ -7,7 +7,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TextIO
 
-from pegel_bench.report.figures import Figure, older_names
+from pegel_bench.report.figures import Figure
 from pegel_bench.report.table import ratio_rows
 from pegel_bench.results.result import Report
 from pegel_bench.results.verdict import judge
@@ -26,7 +26,6 @@ _RATIO_NAMES = {
     "p99_ms": "p99 ms",
     "p99.9_ms": "p99.9",
     "records_per_s": "records/s",
-    "replicated_mb_per_s": "replicated",
     "requests_per_s": "requests/s",
     "resident_mb": "MB each",
 }
@@ -53,7 +52,7 @@ def document(report: Report) -> dict[str, object]:
                     strict=False,
                 )
             )
-            for line in ratio_rows(report, _ratio_name, older_names)
+            for line in ratio_rows(report, _ratio_name)
         ],
         "goals": [
             {

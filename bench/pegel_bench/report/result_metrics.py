@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from pegel.metrics import Point, Reading
 from pegel_bench.report import declared as d
-from pegel_bench.report.figures import COLUMNS, older_names
+from pegel_bench.report.figures import COLUMNS
 from pegel_bench.results.result import Row, figure_summary, grouped
 
 UNCHECKED, ALL_THERE, FAILED = 0, 1, 2
@@ -20,7 +20,7 @@ def result_readings(rows: Sequence[Row], started_at: float) -> Iterator[Reading]
     lower_bounds: list[Point] = []
     for (workload, case), by_target in grouped(rows).items():
         for target, rounds in by_target.items():
-            for figure, *_ in (*COLUMNS.get(workload, ()), *older_names(workload)):
+            for figure, *_ in COLUMNS.get(workload, ()):
                 if summary := figure_summary(rounds, figure):
                     labels = run, workload, case, target, figure
                     medians.append((labels, summary.median))

@@ -73,7 +73,6 @@ def checked(group: Sequence[Row]) -> str:
 def ratio_rows(
     report: Report,
     name_of: Callable[[Figure], str] = lambda figure: figure.heading,
-    more_figures: Callable[[str], Sequence[Figure]] = lambda workload: (),
 ) -> list[list[str]]:
     """[workload, case, figure, ratio, spread, verdict] of the first target against each other."""
     lines = []
@@ -81,7 +80,7 @@ def ratio_rows(
         names = [name for name in report.targets if name in by_target]
         for other in names[1:]:
             headline = [figure_of(workload, name) for name in HEADLINE[workload]]
-            for figure in (*headline[:1], *more_figures(workload), *headline[1:]):
+            for figure in headline:
                 found = ratio(by_target[names[0]], by_target[other], figure.name)
                 if found is None:
                     continue

@@ -126,7 +126,6 @@ def _rates(result: LoadResult) -> dict[str, float]:
     figures["requests_per_s"] = replicated * done * result.requests / seconds
     if result.replication_seconds:
         figures["replication_s"] = result.replication_seconds
-        figures["replicated_mb_per_s"] = figures["mb_per_s"]
     return figures
 
 

@@ -115,7 +115,7 @@ async def create_acls(request: Request[CreateAclsRequest]) -> CreateAclsResponse
     else:
         answer = await _alter(request, AlterRightsRequest(add=tuple(wanted)))
         if isinstance(answer, ErrorCode):
-            results = [(answer, _why(answer))] * len(wanted)
+            results = [(answer, answer.message)] * len(wanted)
         else:
             results = [(r.error, r.message) for r in answer.added]
             added = [w for w, (code, _) in zip(wanted, results, strict=True) if not code]
@@ -144,7 +144,7 @@ async def delete_acls(request: Request[DeleteAclsRequest]) -> DeleteAclsResponse
     )
     answer = await _alter(request, AlterRightsRequest(remove=wanted))
     if isinstance(answer, ErrorCode):
-        return _failed(message, answer, _why(answer))
+        return _failed(message, answer, answer.message)
     _tell(request, "rule_removed", [rule for result in answer.removed for rule in result.removed])
     return DeleteAclsResponse(
         filter_results=[
@@ -168,12 +168,6 @@ async def delete_acls(request: Request[DeleteAclsRequest]) -> DeleteAclsResponse
             for result in answer.removed
         ]
     )
-
-
-def _why(error: ErrorCode) -> str:
-    if error is ErrorCode.UNSUPPORTED_VERSION:
-        return "the active controller runs an older release, which does not support ACLs"
-    return error.message
 
 
 def _failed(message: DeleteAclsRequest, code: ErrorCode, text: str) -> DeleteAclsResponse:

@@ -58,8 +58,7 @@ async def renew_secret(request: Request[Message]) -> tuple[int, str]:
         known = broker.image
         if (known.inter_broker_secret, known.secret_renewal) != (secret, renewal):
             return ErrorCode.INVALID_REQUEST, (
-                "the secret was not replaced: a replacement is already in progress, or the active "
-                "controller runs an older release; try again"
+                "the secret was not replaced: a replacement is already in progress; try again"
             )
     _log.info(Event("broker_secret_replaced"))
     return 0, ""

@@ -48,7 +48,6 @@ class Controllers(Protocol):
         request: Wire,
         timeout: float,
         *,
-        retry_sent: bool = True,
         response_type: type[Wire] | None = None,
     ) -> Wire: ...
 

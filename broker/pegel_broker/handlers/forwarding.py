@@ -82,17 +82,14 @@ async def ask(
     asked: Wire,
     timeout_ms: int,
     expected: type[W],
-    *,
-    retry_sent: bool = False,
 ) -> W | ErrorCode:
     """The active controller's response, or an error for all items if there is none.
 
     If the controller changes or does not respond, asks the next one for the outcome of the request,
-    until the client's time-out (``ControllerChannel.call``). ``retry_sent``: the request can be
-    repeated safely, even with a controller of an older release, which does not remember it.
+    until the client's time-out (``ControllerChannel.call``).
     """
     timeout = min(max(timeout_ms, 0) / 1000, MAX_WAIT) + _MARGIN
-    call = request.broker.controllers.call(method, asked, timeout, retry_sent=retry_sent)
+    call = request.broker.controllers.call(method, asked, timeout)
     try:
         response = await without_holding_up(request, call)
     except (RpcRefusedError, ControllerMissingError) as error:

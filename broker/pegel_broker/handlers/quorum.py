@@ -90,9 +90,7 @@ async def describe_quorum(request: Request[DescribeQuorumRequest]) -> DescribeQu
 
 
 async def _status(request: Request[Message]) -> m.StatusResponse | ErrorCode:
-    return await ask(
-        request, "status", m.StatusRequest(), DESCRIBE_TIMEOUT_MS, m.StatusResponse, retry_sent=True
-    )
+    return await ask(request, "status", m.StatusRequest(), DESCRIBE_TIMEOUT_MS, m.StatusResponse)
 
 
 def _nodes(status: m.StatusResponse) -> list[Node]:
@@ -187,16 +185,7 @@ async def remove_raft_voter(request: Request[RemoveRaftVoterRequest]) -> RemoveR
         REMOVE_TIMEOUT_MS,
         directory=_wanted(message.voter_directory_id),
     )
-    answer = await ask(
-        request,
-        "remove_voter",
-        asked,
-        REMOVE_TIMEOUT_MS,
-        ChangeVoterResponse,
-        # If the leader itself is removed, it first hands over leadership, and its connections
-        # break.
-        retry_sent=True,
-    )
+    answer = await ask(request, "remove_voter", asked, REMOVE_TIMEOUT_MS, ChangeVoterResponse)
     if isinstance(answer, ErrorCode):
         return RemoveRaftVoterResponse(error_code=answer, error_message=answer.message)
     return RemoveRaftVoterResponse(error_code=answer.error, error_message=answer.message or None)

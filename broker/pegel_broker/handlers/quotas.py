@@ -39,7 +39,6 @@ from pegel_controller.rpc.quota_messages import (
 
 MATCH_EXACT, MATCH_DEFAULT, MATCH_SPECIFIED = range(3)  # how a filter matches a part of an entity
 _ALTER_TIMEOUT_MS = 30_000
-_OLD_CONTROLLER = "The active controller runs an older release, which does not support quotas"
 
 
 @handles(DescribeClientQuotasRequest)
@@ -120,9 +119,7 @@ async def alter_quotas(request: Request[AlterClientQuotasRequest]) -> AlterClien
     asked = AlterQuotasRequest(alterations, message.validate_only)
     answer = await ask(request, "alter_quotas", asked, _ALTER_TIMEOUT_MS, AlterQuotasResponse)
     if isinstance(answer, ErrorCode):
-        old = answer == ErrorCode.UNSUPPORTED_VERSION
-        why = _OLD_CONTROLLER if old else answer.message
-        results = [QuotaResult(a.entity, answer, why) for a in alterations]
+        results = [QuotaResult(a.entity, answer, answer.message) for a in alterations]
     else:
         results = list(answer.results)
     return AlterClientQuotasResponse(entries=[_result(result) for result in results])

@@ -187,7 +187,6 @@ async def elect_leaders(request: Request[ElectLeadersRequest]) -> ElectLeadersRe
         asked,
         message.timeout_ms,
         m.ElectLeadersResponse,
-        retry_sent=message.election_type == PREFERRED,  # leaves current leaders alone
     )
     if isinstance(answer, ErrorCode):
         return ElectLeadersResponse(error_code=answer)

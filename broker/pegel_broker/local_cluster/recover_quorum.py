@@ -41,7 +41,7 @@ from pegel_tools.cli.shared.vocabulary import preview_options
     is_flag=True,
     help="Its data directory was restored from a copy: recover even if it is the only voter.",
 )
-@preview_options("Recover the quorum.", default=False, also=["--apply"])
+@preview_options("Recover the quorum.", default=False)
 def recover(
     config_file: str | None,
     data_dir: str | None,

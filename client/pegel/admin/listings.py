@@ -2,7 +2,7 @@
 
 While a partition of a coordinators' topic changes its leader, no broker lists its contents, and
 none reports an error. So Pegel's brokers name the partitions that their response leaves out.
-Apache Kafka and brokers before 0.5.0 name none.
+Apache Kafka names none.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ async def follow_check(
             response = await ask(CheckReplicaRequest(topic=topic, partition=partition, begin=begin))
         except UnsupportedVersionError:
             raise UnsupportedFeatureError(
-                f"broker {broker} cannot check its replicas: that needs Pegel 0.5.0 or later"
+                f"broker {broker} cannot check its replicas: only Pegel's brokers can"
             ) from None
         if response.error_code:
             what = f"the check of {topic}-{partition} on broker {broker}"

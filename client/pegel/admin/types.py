@@ -171,7 +171,7 @@ class CoordinatedList(list[_Entry]):
     """A list of groups or transactions.
 
     ``offline`` has the partitions of the coordinators' topic whose entries are missing. Apache
-    Kafka and brokers before 0.5.0 name none.
+    Kafka names none.
     """
 
     def __init__(self, entries: Iterable[_Entry] = (), offline: Iterable[int] = ()) -> None:
@@ -496,8 +496,7 @@ class NodeDescription:
 
     ``clock_ahead_ms`` is a lower bound on how far the node's clock is ahead of the active
     controller's (negative if behind), or 0 for a node that is not a broker. ``unreachable`` lists
-    the live nodes that do not respond to this node. ``version`` is the node's release, or empty
-    before 0.2.0.
+    the live nodes that do not respond to this node. ``version`` is the node's release.
 
     ``set_aside_count`` is the number of directories with records that the node has set aside;
     ``set_aside`` has the paths of the first five. ``second_process`` is the host, if any, from
@@ -633,7 +632,7 @@ class HeldBack:
     for example because the coordinator is offline. ``why_unknown`` then has the reason.
 
     ``producer.last_written_ms`` is the time of the transaction's latest write, by the leader's
-    clock. Apache Kafka and brokers before 0.5.0 report only the timestamp of its last record.
+    clock. Apache Kafka reports only the timestamp of its last record.
     """
 
     partition: TopicPartition

@@ -12,8 +12,6 @@ from typing import NamedTuple
 
 from pegel.protocol.shared_state import FENCED
 
-# Brokers of earlier releases put these words first.
-_FENCED_RECORD = re.compile(rf"(?:One or more records have been rejected: )?{FENCED}")
 _MISSING_RIGHT = re.compile(
     r"(?:User:(?P<user>.+)|The client) lacks the right: (?P<operation>\w+) on "
     r"(?:Topic|Group|Cluster|TransactionalId) (?P<name>.*)",
@@ -50,8 +48,7 @@ def is_unnamed_denial(message: str) -> bool:
 
 def why_fenced(message: str) -> str | None:
     """Return the explanation if INVALID_RECORD is about the token of a lock's former owner."""
-    found = _FENCED_RECORD.match(message)
-    return message[found.end() :] if found else None
+    return message.removeprefix(FENCED) if message.startswith(FENCED) else None
 
 
 def other_group_type_text(group_id: str, expected_type: str) -> str:

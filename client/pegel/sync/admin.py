@@ -268,8 +268,7 @@ class Admin:
     ) -> set[TopicPartition]:
         """The partitions that a broker leads, and for which it accepts writes now.
 
-        While no controller leads, a broker may accept writes for only some of its partitions. For
-        brokers before 0.3.0, the result is empty.
+        While no controller leads, a broker may accept writes for only some of its partitions.
 
         Raises:
             UnsupportedFeatureError: not a Pegel broker, or one that is too old.
@@ -312,7 +311,7 @@ class Admin:
         """Seconds until the controller rebuilds the replicas of each broker that is down.
 
         The value is 0 once that is due, and ``math.inf`` if ``replica.replacement.timeout.ms`` is
-        -1. Brokers without replicas are left out. Releases before 0.6.0 report nothing.
+        -1. Brokers without replicas are left out.
 
         Raises:
             UnsupportedFeatureError: not a Pegel cluster, or one that is too old.

@@ -273,7 +273,6 @@ class BrokerControl:
         session.disk_full = request.disk_full
         session.loading = request.loading
         proposed.damaged[broker_id] = {(d.topic, d.partition) for d in request.precautions.damaged}
-        proposed.reported_capacity[broker_id] = request.capacity
         session.clock_ahead_ms = request.clock_ahead_ms
         session.unreachable = request.unreachable[:UNREACHABLE_MAX]
         session.slow_brokers = request.slow_brokers[:UNREACHABLE_MAX]

@@ -52,8 +52,6 @@ class ProposedState:
         self.leaderless: dict[PartitionKey, None] = {}
         # The damaged replicas, by topic name and partition, in each broker's latest heartbeat.
         self.damaged: dict[int, set[tuple[str, int]]] = {}
-        # From heartbeats: a controller of an earlier release leaves this out of registrations.
-        self.reported_capacity: dict[int, Capacity] = {}
         # The brokers that are fenced, and those that are no longer registered but still have
         # replicas.
         self.absent: dict[int, None] = {b: None for b, s in image.brokers.items() if s.fenced}
@@ -108,8 +106,6 @@ class ProposedState:
                 record, BrokerRegisteredRecord | BrokerFencedRecord | BrokerUnregisteredRecord
             ):
                 self.absent[record.node_id] = None
-                if not isinstance(record, BrokerFencedRecord):
-                    self.reported_capacity.pop(record.node_id, None)
             elif isinstance(record, BrokerUnfencedRecord):
                 self.absent.pop(record.node_id, None)
         self._image = image
@@ -162,7 +158,7 @@ class ProposedState:
 
     def capacity(self, broker: int) -> Capacity:
         state = self._image.brokers.get(broker)
-        return self.reported_capacity.get(broker, UNBOUNDED if state is None else state.capacity)
+        return UNBOUNDED if state is None else state.capacity
 
     def led_by(self, broker: int) -> list[PartitionKey]:
         return [key for key in self.partitions_of(broker) if self.partition(key).leader == broker]

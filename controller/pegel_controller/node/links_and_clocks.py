@@ -62,7 +62,7 @@ class NodeLinks:
         self._reports[node_id] = self._clock.monotonic(), unreachable
 
     def on_hello(self, node_id: int, version: str) -> None:
-        """A node has connected to this one; ``version`` is empty for an earlier release."""
+        """A node has connected to this one."""
         self._versions.pop(node_id, None)
         self._versions[node_id] = version[:VERSION_MAX]
         if len(self._versions) > VERSIONS_MAX:

@@ -19,6 +19,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.log_events import Event, LogLimit
 from pegel.runtime.timeouts import time_limit
+from pegel.runtime.version import current_version
 from pegel_controller.control.controller import Controller, NotActiveError
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.metadata import (
@@ -59,6 +60,7 @@ from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcConnection, RpcRefusedError
 from pegel_controller.rpc.hello import ROLE_CONTROLLER, HelloRequest, HelloResponse
 from pegel_controller.rpc.links import RaftLinks
+from pegel_controller.rpc.old_peers import why_too_old
 from pegel_controller.rpc.proof import NodeSecrets
 from pegel_controller.rpc.server import MAX_CONNECTIONS, RpcServer
 
@@ -147,6 +149,8 @@ class ControllerNode:
             Random(world.random.getrandbits(64)), options, extension.control if extension else None
         )
         # What each controller supports; one may say so before it is known here.
+        # Refused controllers, which can still respond on the connections that this one opens.
+        self._too_old: set[int] = set()
         self._supported_features: dict[int, Mapping[str, int]] = {node_id: dict(features)}
         self._expect_controllers()
         self._server = RpcServer(world, self, strangers_max, secrets, methods)
@@ -452,6 +456,7 @@ class ControllerNode:
     # -- RpcService
 
     def greet(self, hello: HelloRequest) -> HelloResponse:
+        self._refuse_old_release(hello)
         ours, is_called_back = self.cluster_id(), self._formation.on_hello(hello)
         if hello.cluster_id and ours and hello.cluster_id != ours:
             if self._log_limit.due(("cluster", hello.node_id)) is not None:
@@ -487,7 +492,20 @@ class ControllerNode:
             log_id=self.log_id(),
             recovery=self._recovery(),
             recovery_time=recovery_time_of(self.image),
+            version=current_version(),
         )
+
+    def _refuse_old_release(self, hello: HelloRequest) -> None:
+        """Raises RpcRefusedError."""
+        why = why_too_old(hello.node_id, hello.version)
+        if not why:
+            self._too_old.discard(hello.node_id)
+            return
+        if hello.node_id in self.controllers:
+            self._too_old.add(hello.node_id)
+        if self._log_limit.due("old release") is not None:
+            _log.error("refusing a connection: %s", why)
+        raise RpcRefusedError(ErrorCode.UNSUPPORTED_VERSION, why)
 
     def _learn_controllers(self, hello: HelloRequest) -> None:
         """Tell this node's broker where the controllers are, if no leader sends the log here."""
@@ -521,6 +539,8 @@ class ControllerNode:
     def on_raft_message(self, peer_id: int, payload: bytes, log_id: str) -> None:
         """Raft must not see messages from another log. It would take that log's entries for its
         own wherever index and term happen to be the same, and replace the others."""
+        if peer_id in self._too_old:
+            return
         if log_id != self.log_id():
             self._formation.on_other_node(peer_id, log_id)
         self._history.check()

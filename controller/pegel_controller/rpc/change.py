@@ -13,7 +13,7 @@ class Change(Wire):
 
     Each subclass declares ``request_id: bytes = b""``. A request that is sent again with the same
     id, even to another controller, is not carried out twice, and gets the same response. Without an
-    id, as from older releases, every request counts as new.
+    id, every request counts as new.
     """
 
     __slots__ = ()

@@ -37,6 +37,7 @@ from pegel_controller.rpc.hello import (
     why_unreached,
 )
 from pegel_controller.rpc.messages import METHODS
+from pegel_controller.rpc.old_peers import check_active_controller
 from pegel_controller.rpc.proof import NodeSecrets
 
 _log = logging.getLogger("pegel.broker")
@@ -51,10 +52,6 @@ W = TypeVar("W", bound=Wire)
 
 class ControllerUnavailableError(RpcError):
     """No active controller responded in time; a request that was sent may have been carried out."""
-
-
-def _unknown(method: str, error: RpcClosedError) -> ControllerUnavailableError:
-    return ControllerUnavailableError(f"the connection broke during {method}: {error}")
 
 
 class ControllerChannel:
@@ -118,7 +115,6 @@ class ControllerChannel:
         self._hint = -1
         self._hinted_addresses: dict[int, tuple[str, int]] = {}  # reported along with the hint
         self._served = False  # this connection has returned a response
-        self._remembers = False  # its controller recognises repeated requests by id
         self._silent: set[int] = set()  # controllers that could not be reached at the last attempt
         self._unreached: dict[int, str] = {}  # why the last attempt found no controller there
         self._other_cluster: set[int] = set()  # those at whose address another cluster answered
@@ -206,18 +202,15 @@ class ControllerChannel:
         request: Wire,
         timeout: float,
         *,
-        retry_sent: bool = True,
         response_type: type[Wire] | None = None,
     ) -> Wire:
         """The active controller's response, within ``timeout`` seconds.
 
         After a lost connection or a controller failover, the request is sent again. A change
         (``Change``) carries an id by which controllers recognise it, so it is carried out once, and
-        its result is not lost. Controllers of older releases do not remember ids: if one of those
-        is involved, a change that may have been carried out is not repeated when ``retry_sent`` is
-        false. The response NOT_CONTROLLER means that nothing was done: a controller that stops
-        being active while a request waits for its records drops the connection instead of
-        responding.
+        its result is not lost. The response NOT_CONTROLLER means that nothing was done: a
+        controller that stops being active while a request waits for its records drops the
+        connection instead of responding.
 
         ``response_type`` is needed only for the methods of an add-on.
 
@@ -226,12 +219,10 @@ class ControllerChannel:
             RpcRefusedError: the controller rejected the request.
         """
         response_type = response_type or METHODS[method][1]
-        is_change = isinstance(request, Change)
         if isinstance(request, Change) and not request.request_id:
             request = request.under(self._world.random.randbytes(REQUEST_ID_BYTES))
         now = self._world.clock.monotonic
         deadline = now() + timeout
-        lost: RpcClosedError | None = None  # why the outcome is unknown
         try:
             while True:
                 connection = self._connection
@@ -243,12 +234,9 @@ class ControllerChannel:
                     async with time_limit(deadline - now()):
                         await self._connected.wait()
                     continue
-                may_repeat = retry_sent or (is_change and self._remembers)
-                if lost is not None and not may_repeat:
-                    raise _unknown(method, lost)
                 try:
                     answer = await within(
-                        connection.call(method, request.to_wire(), once=not may_repeat),
+                        connection.call(method, request.to_wire()),
                         deadline - now(),
                     )
                 except RpcRefusedError as error:
@@ -256,10 +244,7 @@ class ControllerChannel:
                         raise
                     if self._connection is connection:
                         self.drop(error.leader_id)
-                except RpcClosedError as error:
-                    if not may_repeat:
-                        raise _unknown(method, error) from None
-                    lost = error.with_traceback(None)
+                except RpcClosedError:
                     await asyncio.sleep(0)
                 else:
                     # A busy loop may have read this response just before the doubt arose.
@@ -335,7 +320,14 @@ class ControllerChannel:
             log_id=self.log_id(),
             called_id=target,
         )
-        return await open_rpc(network, self, address, hello, self._secrets)
+        connection, response = await open_rpc(network, self, address, hello, self._secrets)
+        if response.active:
+            try:
+                await check_active_controller(connection, response)
+            except BaseException:
+                connection.drop("its release is too old, or unknown")
+                raise
+        return connection, response
 
     async def _connect_if_moved(self, target: int, address: tuple[str, int]) -> None:
         """Try an address that may be outdated, so that a failure or a stranger means nothing."""
@@ -394,7 +386,7 @@ class ControllerChannel:
         doubted, self._doubted = self._doubted, None
         if doubted is not None:
             doubted.retire("another connection was quicker")
-        self._served, self._remembers = False, response.remembers
+        self._served = False
         self.cluster_id = response.cluster_id
         _log.info("connected to the active controller %d", response.node_id)
         self._use(connection)

@@ -21,7 +21,7 @@ from pegel_controller.rpc.framing import (
 from pegel_controller.rpc.proof import PROVE, NodeSecrets, ProveRequest, Question
 
 HELLO = "hello"
-# Checks that the other end responds. Older releases reject it, which is a response too.
+# Checks that the other end responds.
 PING = "ping"
 ROLE_BROKER = "broker"
 ROLE_CONTROLLER = "controller"
@@ -58,7 +58,7 @@ class HelloRequest(Wire):
     """``cluster_id`` is empty for a node that has never been part of a cluster.
 
     ``nonce``: the caller knows a secret, and wants the other end to prove that it does too
-    (``proof``). ``version``: of the caller's release; empty from an earlier one. ``features``: the
+    (``proof``). ``version``: of the caller's release. ``features``: the
     highest levels that a controller supports; brokers report theirs when they register.
 
     The remaining fields tell a controller that has lost its disk about its cluster. ``log_id``: of
@@ -86,8 +86,8 @@ class HelloRequest(Wire):
         """Whether a controller is calling, and means another controller than ``node_id``.
 
         A name may lead to the wrong node while a DNS cache is out of date. Raft would count that
-        node's messages for the one that was called, so both ends refuse such a connection: either
-        may run an older release, which does not. A broker takes whichever controller is active.
+        node's messages for the one that was called, so both ends refuse such a connection. A
+        broker takes whichever controller is active.
         """
         return self.role == ROLE_CONTROLLER and self.called_id not in {-1, node_id}
 
@@ -97,10 +97,10 @@ class HelloResponse(Wire):
     """``active``: the responding controller leads.
 
     ``leader_id`` is the leader that it knows of, or -1; ``leader_host`` and ``leader_port`` are its
-    address, for callers that were down when it joined. ``remembers``: it recognises repeated
-    requests by id. ``log_id``: of its metadata log; empty if it does not know it.
-    ``recovery``: identifies the last recovery of the quorum, if there was one, together with
-    ``recovery_time``.
+    address, for callers that were down when it joined. ``remembers``: always true; without it,
+    brokers of 0.8.0 would not repeat a change. ``log_id``: of its metadata log; empty if it does
+    not know it. ``recovery``: identifies the last recovery of the quorum, if there was one,
+    together with ``recovery_time``. ``version``: of its release; empty up to 0.8.0.
 
     With a ``nonce``, this is not the final response but a challenge, with ``proofs`` made with the
     responder's own secrets; the final response follows after ``prove``.
@@ -118,6 +118,7 @@ class HelloResponse(Wire):
     log_id: str = ""
     recovery: str = ""
     recovery_time: str = ""
+    version: str = ""
 
 
 async def _greet(

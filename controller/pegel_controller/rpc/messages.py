@@ -119,7 +119,7 @@ class HeartbeatRequest(Wire):
     earlier releases use it. `wall_ms`: its host's clock; -1 from an earlier release.
     `shortfalls`: of its followers, if it asks to be fenced or to shut down. `may_wait`: its
     shutdown may be put off until each of its partitions has a complete successor.
-    `capacity`: as in the registration, which a controller of an earlier release may have recorded.
+    `capacity`: as in the registration; controllers of 0.8.0 read it here.
     """
 
     broker_id: int

@@ -92,8 +92,8 @@ class NodeStatus(Wire):
     """`unreachable`: live nodes that do not respond to this one.
 
     `clock_ahead_ms`: how far its wall clock is at least ahead of the active controller's (negative:
-    behind); 0 for a node that is not a broker. `version`: of its release; empty for releases before
-    0.2.0. `second_process`: the host from which another process tries to register with its id.
+    behind); 0 for a node that is not a broker. `version`: of its release.
+    `second_process`: the host from which another process tries to register with its id.
     `slow`: the evidence that this broker keeps holding up writes; empty if it does not.
     `overloaded`: the same evidence, if the controller puts the hold-ups down to load.
     `disk_full`: this broker refuses clients' records for lack of space.

@@ -18,7 +18,7 @@ from dev.campaigns.rehearsal.hosts import Hosts, make_base, why_not
 from dev.campaigns.rehearsal.steps import FIRST, Operator
 from dev.campaigns.runner import ROOT
 from dev.support.load import BATCHES, ThreadedLoad
-from pegel_bench.chaos.releases import RELEASES, missing
+from pegel_bench.chaos.releases import COMMITS, missing
 
 STORIES = {**steps.STORIES, "chores": CHORES}
 HOSTS = range(1, NEW_ARBITER + 1)
@@ -63,7 +63,7 @@ def main() -> None:
     parser.add_argument("--story", choices=STORIES, help="only this one")
     parser.add_argument("--base", type=Path, default=ROOT / ".tools" / "debian")
     options = parser.parse_args()
-    commit = RELEASES["format-3"]
+    commit = COMMITS["0.8.0"]
     if reason := why_not() or missing(commit):
         print(f"skipped: it {reason}")
         return

@@ -10,7 +10,7 @@ from typing import Any
 
 import pegel
 from dev.campaigns.rehearsal.hosts import Hosts, until
-from dev.support.earlier_release import deploy_of_format_3
+from dev.support.earlier_release import deploy_of
 from pegel_bench.chaos.lan import host_name
 
 FIRST, ADDED = (1, 2, 3), 4
@@ -119,7 +119,7 @@ def install_a_new_cluster(operator: Operator) -> None:
 
 def install_the_last_release(operator: Operator) -> None:
     options = f"--output={operator.folder}", f"--package={operator.old}"
-    deploy_of_format_3(operator.scratch, "plan", *map(host_name, FIRST), *options)
+    deploy_of("0.8.0", operator.scratch, "plan", *map(host_name, FIRST), *options)
     for host in FIRST:
         operator.add(f"{host_name(host)}/etc/server.properties", "log.retention.hours=-1")
     operator.install(*FIRST)
@@ -156,7 +156,7 @@ def add_a_host(operator: Operator) -> None:
     operator.plan(*map(host_name, (*FIRST, ADDED)))
     operator.hosts.boot(ADDED)
     operator.install(ADDED, *FIRST)
-    assert operator.pegel("cluster", "balance", "--apply").returncode == 0
+    assert operator.pegel("cluster", "balance", "--execute").returncode == 0
     assert "log.retention.hours" in operator.pegel("cluster", "configs", str(ADDED)).stdout
 
 

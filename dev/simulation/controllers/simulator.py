@@ -20,6 +20,7 @@ from dev.simulation.cluster.stage import Stage
 from dev.support.linearizability import NEVER, UNKNOWN, Model, Operation
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
+from pegel.runtime.version import NUMBER
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.metadata import MetadataImage, decode_records, decode_snapshot_and_history
 from pegel_controller.node.node import ControllerNode
@@ -230,7 +231,7 @@ class Simulation(Stage):
             await asyncio.sleep(r.uniform(0.0, 0.05))
             if connection is None or connection.closed:
                 n = r.choice(sorted(CONTROLLERS))
-                greeting = HelloRequest(100 + number, ROLE_BROKER)
+                greeting = HelloRequest(100 + number, ROLE_BROKER, version=NUMBER)
                 try:
                     async with asyncio.timeout(0.5):
                         connection, hello = await open_rpc(

@@ -137,9 +137,8 @@ groups:
           description: 'A write or a sync failed; its replicas are offline.'
           runbook: docs/runbook.md#pegellogdirectoryoffline
 
-      # Brokers before 0.5.0 have only the counter.
       - alert: PegelLogCorruption
-        expr: pegel_log_damaged_replica > 0 or (pegel_log_corrupt_batches_total > 0 unless pegel_log_repairs_total)
+        expr: pegel_log_damaged_replica > 0
         keep_firing_for: 5m
         labels:
           severity: critical

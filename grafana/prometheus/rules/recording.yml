@@ -36,6 +36,5 @@ groups:
         expr: max by (cluster, job, group, topic) (pegel_group_lag_records)
       - record: group:pegel_lag_seconds:max
         expr: max by (cluster, job, group, topic) (pegel_group_lag_seconds)
-      # Brokers of earlier releases have neither the first metric nor the last.
       - record: group:pegel_waiting_seconds:max
-        expr: max by (cluster, job, group, topic) (pegel_group_waiting_seconds or pegel_group_lag_seconds unless pegel_group_read_records_per_second)
+        expr: max by (cluster, job, group, topic) (pegel_group_waiting_seconds)

@@ -233,7 +233,7 @@ tests:
   - name: PegelLogCorruption
     interval: 15s
     input_series:
-      - series: 'pegel_log_corrupt_batches_total{cluster="c",job="pegel",instance="a"}'
+      - series: 'pegel_log_damaged_replica{cluster="c",job="pegel",instance="a"}'
         values: '0x79 1x119 0x200'
     promql_expr_test:
       - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
@@ -645,7 +645,7 @@ tests:
   - name: PegelLagGrowing
     interval: 15s
     input_series:
-      - series: 'pegel_group_lag_seconds{cluster="c",job="pegel",instance="a",group="g",topic="t"}'
+      - series: 'pegel_group_waiting_seconds{cluster="c",job="pegel",instance="a",group="g",topic="t"}'
         values: '0x79 70+5x119 0x200'
     promql_expr_test:
       - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
@@ -666,7 +666,7 @@ tests:
     input_series:
       - series: 'pegel_group_lag_records{cluster="c",job="pegel",instance="a",group="g",topic="t"}'
         values: '0x79 10x119 0x200'
-      - series: 'pegel_group_lag_seconds{cluster="c",job="pegel",instance="a",group="g",topic="t"}'
+      - series: 'pegel_group_waiting_seconds{cluster="c",job="pegel",instance="a",group="g",topic="t"}'
         values: '0x79 15+15x119 0x200'
     promql_expr_test:
       - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'

@@ -43,7 +43,7 @@ def test_all_limits_are_extended_on_a_busy_machine() -> None:
 
 def test_an_upgrade_comes_first_and_only_once(monkeypatch: pytest.MonkeyPatch) -> None:
     upgrades = {name for name, fault in HOST_FAULTS.items() if fault.begins_with}
-    assert len(upgrades) == 3
+    assert upgrades == {"rolling-upgrade"}
     names = (*upgrades, "cut-link")
     campaign = Campaign(Options(hosts=True, faults=names), lambda _: None, lambda _: None)
     campaign._names = list(names)  # wherever the test runs

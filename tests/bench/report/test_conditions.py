@@ -64,9 +64,9 @@ def test_bars_cards_and_limits_have_the_rate_that_replication_sustains():
 def test_json_keeps_its_keys_and_has_the_rate_of_acknowledgements():
     document = files.document(report(lagging_row(), lagging_row(name="other")))
     figures = document["rows"][0]["figures"]
-    assert figures["mb_per_s"] == figures["replicated_mb_per_s"] == 25
+    assert figures["mb_per_s"] == 25
     assert (figures["acknowledged_mb_per_s"], figures["acknowledged_records_per_s"]) == (100, 1000)
-    assert [ratio["figure"] for ratio in document["ratios"]] == ["MB/s", "replicated"]
+    assert [ratio["figure"] for ratio in document["ratios"]] == ["MB/s"]
 
 
 @pytest.mark.parametrize(("lag", "rate"), [(0.04, 20), (0.545, 10)])

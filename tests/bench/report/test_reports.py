@@ -72,7 +72,6 @@ def test_the_cpu_time_of_shared_brokers_counts_once() -> None:
 
 def test_the_ratios_in_json_keep_their_names() -> None:
     figures = {name: 1.0 for names in HEADLINE.values() for name in names}
-    figures["replicated_mb_per_s"] = 1.0
     rows = [
         Row(target=target, workload=workload, case={}, figures=figures)
         for workload in HEADLINE
@@ -82,7 +81,7 @@ def test_the_ratios_in_json_keep_their_names() -> None:
     for ratio in document(report(*rows))["ratios"]:
         found.setdefault(ratio["workload"], []).append(ratio["figure"])
     assert {workload: ", ".join(names) for workload, names in found.items()} == {
-        "throughput": "MB/s, replicated, broker CPU ms/MB",
+        "throughput": "MB/s, broker CPU ms/MB",
         "latency": "p50 ms, p99 ms, p99.9",
         "consume": "MB/s",
         "end-to-end": "consumed p50 ms, p99",
@@ -321,4 +320,3 @@ def test_the_reported_rate_is_one_that_followers_sustain() -> None:
     result = LoadResult(seconds=2.0, bytes=300_000_000, requests=300, replication_seconds=1.0)
     figures = to_row(result, Target("pegel", "h:1", "1"), {}, "throughput", 1).figures
     assert figures["mb_per_s"] == 100
-    assert figures["replicated_mb_per_s"] == 100

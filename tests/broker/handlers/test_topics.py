@@ -32,9 +32,6 @@ from pegel.protocol.messages.elect_leaders import (
     TopicPartitions,
 )
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
-from pegel_broker.handlers.context import Controllers
-from pegel_controller.metadata.wire import Wire
-from pegel_controller.rpc.channel import ControllerUnavailableError
 
 PREFERRED, UNCLEAN = 0, 1
 
@@ -256,32 +253,3 @@ async def test_electing_preferred_leaders_that_lead_already(version: int) -> Non
             ("t", 7): ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
             ("nope", 0): ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
         }
-
-
-async def test_a_preferred_election_is_retried_if_the_controller_is_replaced() -> None:
-    """Repeating it is harmless; repeating an unclean one could lose records written since."""
-
-    class Replaced:
-        """A connection to a controller that is replaced while it handles each first request."""
-
-        def __init__(self, next_one: Controllers) -> None:
-            self._next = next_one
-            self.controller_id = next_one.controller_id
-
-        async def call(
-            self, method: str, request: Wire, timeout: float, *, retry_sent: bool = True
-        ) -> Wire:
-            if not retry_sent:
-                raise ControllerUnavailableError("the connection broke")
-            return await self._next.call(method, request, timeout)
-
-    async with running_node() as node:
-        await node.create("t")
-        client = await node.connect()
-        broker = node.node.broker
-        assert broker is not None
-        broker.controllers = Replaced(broker.controllers)
-        for kind, error in ((PREFERRED, 0), (UNCLEAN, ErrorCode.REQUEST_TIMED_OUT)):
-            request = ElectLeadersRequest(election_type=kind, timeout_ms=5_000)
-            response = await client.ask(request, 2, ElectLeadersResponse)
-            assert response.error_code == error

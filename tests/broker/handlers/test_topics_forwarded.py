@@ -27,8 +27,8 @@ class Controller:
     def __init__(self, answer=None) -> None:
         self._answer = answer
 
-    async def call(self, method, asked, seconds, *, retry_sent):
-        self.asked, self.may_repeat = asked, retry_sent
+    async def call(self, method, asked, seconds):
+        self.asked = asked
         if self._answer is None:
             raise ControllerMissingError(may_have_arrived=False)
         return self._answer
@@ -53,7 +53,7 @@ async def test_a_deletion_names_only_the_topics_in_the_field_of_its_version(vers
     answer = await topics.delete_topics(controller.request(ApiKey.DELETE_TOPICS, version, **named))
     asked = controller.asked
     wanted = [(None, ID), ("u", NO_ID)] if version == 6 else [("old", NO_ID)]
-    assert (column(asked.topics, "name", "topic_id"), controller.may_repeat) == (wanted, False)
+    assert column(asked.topics, "name", "topic_id") == wanted
     assert (asked.timeout_ms, asked.quota_client) == (TIMEOUT, alice(version >= 5))
     error = ErrorCode.INVALID_REQUEST if version == 2 else disabled
     assert column(answer.responses, *OUTCOME) == [("t", 0, None), ("u", error, "why")]
@@ -102,14 +102,14 @@ async def test_new_partitions_keep_their_brokers_and_stay_a_dry_run(version, str
     [(each("topic", "t", partitions=[2]), (("t", 2),)), ([], ()), (None, None)],
     ids=["one partition", "none", "all"],
 )
-async def test_an_unclean_election_is_neither_widened_nor_repeated(named, wanted):
+async def test_an_unclean_election_is_not_widened(named, wanted):
     result = m.ElectLeaderResult("t", 2, REFUSED, "why")
     controller = Controller(m.ElectLeadersResponse((result,), REFUSED))
     request = controller.request(ApiKey.ELECT_LEADERS, 2, election_type=1, topic_partitions=named)
     answer = await topics.elect_leaders(request)
     assert controller.asked == m.ElectLeadersRequest(1, wanted, TIMEOUT)
     (topic,) = answer.replica_election_results
-    assert (controller.may_repeat, answer.error_code, topic.topic) == (False, REFUSED, "t")
+    assert (answer.error_code, topic.topic) == (REFUSED, "t")
     assert column(topic.partition_result, "partition_id", "error_code") == [(2, REFUSED)]
 
 

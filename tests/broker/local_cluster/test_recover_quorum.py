@@ -56,9 +56,9 @@ def test_a_container_has_no_properties_file_and_names_its_data_directory(tmp_pat
     def run(*words: str) -> str:
         return CliRunner().invoke(recover, ["--data-dir", str(tmp_path), *words]).output
 
-    assert "or --data-dir and --node-id" in run("--apply")
-    assert "belongs to node 3, not 2" in run("--node-id", "2", "--apply")
-    said = run("--node-id", "3", "--apply")
+    assert "or --data-dir and --node-id" in run("--execute")
+    assert "belongs to node 3, not 2" in run("--node-id", "2", "--execute")
+    said = run("--node-id", "3", "--execute")
     assert "node 3 is the only voter now" in said
     assert "cannot check whether 1, 2 still have a leader" in said
     assert "move its directory `raft` away" in said
@@ -68,4 +68,4 @@ def test_a_container_has_no_properties_file_and_names_its_data_directory(tmp_pat
         note.write(Position(99, 1))
     assert "copied from a running node" in run("--node-id", "3")
     assert "--execute makes node 3 the only voter" in run("--node-id", "3", "--restored")
-    assert "the only voter now" in run("--node-id", "3", "--restored", "--apply")
+    assert "the only voter now" in run("--node-id", "3", "--restored", "--execute")

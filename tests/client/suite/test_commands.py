@@ -66,7 +66,7 @@ COMMANDS = [
     "pegel cluster quorum",
     "pegel cluster events --last 20",
     "pegel cluster balance",
-    "pegel cluster balance --apply --limit 20MB/s",
+    "pegel cluster balance --execute --limit 20MB/s",
     "pegel cluster moves",
     "pegel cluster moves --limit 5MB/s",
     "pegel cluster moves --cancel",

@@ -110,9 +110,3 @@ def test_a_new_controller_knows_the_bound_before_any_heartbeat():
     assert decode_snapshot(encode_snapshot(h.image)).brokers[1].capacity.replicas_max == 2
     h.fail_over()
     assert h.create("t", 3, 1).error == REFUSED
-
-
-def test_heartbeats_bring_the_bound_that_an_earlier_release_did_not_record():
-    h = cluster(None)
-    h.heartbeat(1, capacity=Capacity(2))
-    assert h.create("t", 3, 1).error == REFUSED

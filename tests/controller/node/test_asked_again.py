@@ -116,9 +116,7 @@ async def test_a_broker_learns_the_result_of_a_create_after_losing_its_controlle
         broker = await cluster.broker(7)
         old = await cluster.active()
         broker.tasks[0].cancel()  # it applies nothing: the topic is created, and the response waits
-        call = asyncio.create_task(
-            broker.channel.call("create_topics", CREATE, 20, retry_sent=False)
-        )
+        call = asyncio.create_task(broker.channel.call("create_topics", CREATE, 20))
         await until(lambda: "t" in old.image.topics_by_name, "made")
         assert not call.done()
         await old.raft.transfer_leadership()

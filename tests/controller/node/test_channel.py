@@ -76,8 +76,7 @@ class Wire(RpcConnection):
 
 
 async def test_an_abandoned_connection_stays_open_for_requests_that_must_not_be_repeated() -> None:
-    """A slow controller may yet respond: otherwise a create that succeeded would be reported as
-    a timeout."""
+    """A slow controller may yet respond."""
     wire = Wire()
     poll = wire.call("metadata_fetch", [])
     create = wire.call("create_topics", [], once=True)
@@ -118,10 +117,9 @@ class Led:
 
 
 async def test_requests_rejected_by_a_controller_are_sent_to_the_next_one() -> None:
-    """After NOT_CONTROLLER, even those that must not be executed twice."""
     led = Led()
     first = led.connect()
-    call = asyncio.create_task(led.channel.call("create_topics", CREATE, 20.0, retry_sent=False))
+    call = asyncio.create_task(led.channel.call("create_topics", CREATE, 20.0))
     await asyncio.sleep(0)
     assert first.asked == ["create_topics"]
     first.refuse_next(1, "create_topics", ErrorCode.NOT_CONTROLLER)
@@ -150,43 +148,17 @@ async def test_a_response_that_was_read_just_before_a_doubt_ends_it() -> None:
     assert await led.channel.finds_leader(0.0)
 
 
-async def test_a_change_is_retried_with_its_id_if_the_controller_remembers_ids() -> None:
-    """But not with one of an older release, which would execute it again."""
+async def test_a_change_is_retried_with_its_id() -> None:
     led = Led()
     wires = []
-    call = asyncio.create_task(led.channel.call("create_topics", CREATE, 20.0, retry_sent=False))
-    for remembers in (True, True, False):
+    call = asyncio.create_task(led.channel.call("create_topics", CREATE, 20.0))
+    for _ in range(2):
         wires.append(led.connect())
-        led.channel._remembers = remembers
         for _ in range(5):
             await asyncio.sleep(0)
         wires[-1].on_disconnected(None)
-    assert [len(wire.asked) for wire in wires] == [1, 1, 0]
-    ids = {m.CreateTopicsRequest.from_wire(wire.bodies[0]).request_id for wire in wires[:2]}
+    assert [len(wire.asked) for wire in wires] == [1, 1]
+    ids = {m.CreateTopicsRequest.from_wire(wire.bodies[0]).request_id for wire in wires}
     assert len(ids) == 1
     assert b"" not in ids
-    with pytest.raises(ControllerUnavailableError, match="broke during create_topics"):
-        await call
-
-
-@pytest.mark.parametrize("may_be_repeated", [False, True])
-async def test_after_a_lost_connection_only_idempotent_requests_are_retried(
-    may_be_repeated: bool,
-) -> None:
-    """The connection closed without a response."""
-    led = Led()
-    first = led.connect()
-    call = asyncio.create_task(
-        led.channel.call("create_topics", CREATE, 20.0, retry_sent=may_be_repeated)
-    )
-    await asyncio.sleep(0)
-    first.on_disconnected(None)
-    second = led.connect()
-    for _ in range(5):
-        await asyncio.sleep(0)
-    assert second.asked == (["create_topics"] if may_be_repeated else [])
-    if may_be_repeated:
-        call.cancel()
-    else:
-        with pytest.raises(ControllerUnavailableError, match="broke during create_topics"):
-            await call
+    call.cancel()

@@ -12,6 +12,7 @@ from dev.support.node import free_port
 from dev.support.waiting import until
 from dev.support.world import real_world
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.version import NUMBER
 from pegel_controller.node.controller_addresses import Controllers
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft.options import RaftOptions
@@ -224,8 +225,8 @@ async def test_messages_from_strangers_are_rejected(tmp_path: Path) -> None:
         await until(lambda: follower.image.cluster_id == ours, "it is told")
         for node, cluster_id in ((active, ours), (active, ""), (follower, ""), (follower, "no")):
             with pytest.raises(RpcRefusedError):
-                node.greet(HelloRequest(9, ROLE_CONTROLLER, cluster_id))
-        told = follower.greet(HelloRequest(9, ROLE_CONTROLLER, ours))
+                node.greet(HelloRequest(9, ROLE_CONTROLLER, cluster_id, version=NUMBER))
+        told = follower.greet(HelloRequest(9, ROLE_CONTROLLER, ours, version=NUMBER))
         assert (told.leader_id, told.active) == (active.node_id, False)
         assert (told.leader_host, told.leader_port) == cluster.voters[active.node_id]
 

@@ -10,18 +10,16 @@ import pytest
 from dev.support.waiting import until
 from dev.support.world import real_world
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER, current_version
 from pegel_controller.control import deferred_changes
 from pegel_controller.metadata import MetadataImage, decode_records, encode_snapshot
 from pegel_controller.metadata.history import BROKER_FENCED
 from pegel_controller.metadata.records import Record, TopicRecord
-from pegel_controller.metadata.wire import Wire
 from pegel_controller.node import leadership
 from pegel_controller.node import node as node_module
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
-from pegel_controller.rpc.channel import ControllerUnavailableError
-from pegel_controller.rpc.framing import RpcConnection, RpcRefusedError
+from pegel_controller.rpc.framing import RpcClosedError, RpcRefusedError
 from pegel_controller.rpc.hello import ROLE_BROKER, HelloRequest, open_rpc
 from tests.controller.node.cluster import CREATE, running_cluster
 
@@ -92,31 +90,21 @@ async def test_a_dead_active_controller_is_replaced_and_brokers_follow_the_new_o
 async def test_a_deposed_controller_does_not_claim_that_it_changed_nothing(
     tmp_path: Path,
 ) -> None:
-    """Its proposal may still be committed: a create must not be sent to the next controller if
-    that does not remember requests."""
+    """Its proposal may still be committed."""
     async with running_cluster(tmp_path) as cluster:
         broker = await cluster.broker(7)
         old = await cluster.active()
-        asked: list[str] = []
-        for node in cluster.nodes.values():
-            _listen_in(node, asked)
         for node_id in [i for i in cluster.nodes if i != old.node_id]:
             await cluster.kill(node_id)
         proposed = old.raft.status().last_index
-        broker.channel._remembers = False  # as with a controller of an older release
-        call = asyncio.create_task(
-            broker.channel.call("create_topics", CREATE, 20, retry_sent=False)
-        )
+        call = broker.channel._connection.call("create_topics", CREATE.to_wire())
         await until(lambda: old.raft.status().last_index > proposed, "proposed")
         assert old.raft.status().commit_index <= proposed
         for broker_task in broker.tasks:
             broker_task.cancel()
         old.on_leader_change(None, old.raft.status().term + 1, False)  # it learns of a later term
-        with pytest.raises(ControllerUnavailableError, match="broke during create_topics"):
+        with pytest.raises(RpcClosedError):
             await call
-        # The entry is in the log, and others may still commit it: if told that nothing was done,
-        # the broker would send its request again.
-        assert asked.count("create_topics") == 1
 
 
 async def test_a_controller_that_knows_less_than_the_broker_serves_it_only_if_it_leads(
@@ -152,16 +140,6 @@ async def test_a_controller_that_knows_less_than_the_broker_serves_it_only_if_it
         with pytest.raises(RpcRefusedError) as caught:
             await asked
         assert caught.value.code == ErrorCode.NOT_CONTROLLER
-
-
-def _listen_in(node: ControllerNode, asked: list[str]) -> None:
-    serve = node.serve
-
-    async def note(connection: RpcConnection, method: str, request: Wire) -> Wire:
-        asked.append(method)
-        return await serve(connection, method, request)
-
-    node.serve = note  # type: ignore[method-assign]
 
 
 async def test_a_dead_broker_is_fenced_before_its_session_expires(tmp_path: Path) -> None:
@@ -222,7 +200,7 @@ async def test_a_snapshot_before_an_entry_without_records_is_sent_once(
 async def test_nodes_of_another_cluster_are_rejected(tmp_path: Path) -> None:
     async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
-        stranger = HelloRequest(9, ROLE_BROKER, "another-cluster")
+        stranger = HelloRequest(9, ROLE_BROKER, "another-cluster", version=NUMBER)
         links = active.links
         with pytest.raises(RpcRefusedError, match="belongs to cluster another-cluster") as caught:
             await open_rpc(real_world(5).network, links, cluster.voters[active.node_id], stranger)
@@ -239,8 +217,17 @@ async def test_the_active_controller_knows_the_version_of_each_node(tmp_path: Pa
 
         same = dict.fromkeys((*cluster.voters, 7), current_version())
         await until(lambda: known() == same, "each has said hello")
-        active.greet(HelloRequest.from_wire([7, ROLE_BROKER]))  # of a release that says nothing
-        assert known() == same | {7: ""}
+
+
+@pytest.mark.parametrize("version", ["", "0.7.0", "0.7.0.dev0+g04387064", "\x1b[2J"])
+async def test_a_node_older_than_0_8_0_is_told_how_to_upgrade(tmp_path: Path, version: str) -> None:
+    async with running_cluster(tmp_path) as cluster:
+        active = await cluster.active()
+        with pytest.raises(RpcRefusedError, match=r"upgrade all nodes to 0\.8\.0 first") as refused:
+            active.greet(HelloRequest(7, ROLE_BROKER, version=version))
+        assert refused.value.message.isprintable()
+        for accepted in "0.8.0", "0.9.0.dev0+g1a2b3c4d", "0.10.0", "1.0.0":
+            assert active.greet(HelloRequest(7, ROLE_BROKER, version=accepted)).active
 
 
 @pytest.mark.parametrize(

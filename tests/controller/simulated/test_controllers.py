@@ -10,6 +10,7 @@ import pytest
 from dev.simulation.controllers.simulator import CONTROLLERS, MODEL, Simulation, _Owner
 from dev.support.linearizability import check
 from dev.support.tiers import quick_first
+from pegel.runtime.version import NUMBER
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcError
@@ -53,7 +54,7 @@ def test_a_deposed_controller_returns_no_outdated_state() -> None:
     world = machine.new_world(loop)
 
     async def ask(n: int, method: str, request: Any) -> list[object]:
-        greeting = HelloRequest(100, ROLE_BROKER)
+        greeting = HelloRequest(100, ROLE_BROKER, version=NUMBER)
         async with asyncio.timeout(1.0):
             connection, _hello = await open_rpc(world.network, _Owner(), CONTROLLERS[n], greeting)
         try:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import runpy
 import subprocess
 import sys
 from pathlib import Path
@@ -92,8 +91,3 @@ def test_a_small_aged_cluster_loses_nothing_and_reads_little() -> None:
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     assert "nothing lost" in done.stdout
-
-
-def test_the_former_command_names_the_new_one():
-    with pytest.raises(SystemExit, match=r"python -m dev\.campaigns\.aged"):
-        runpy.run_module("pegel_bench.aged", run_name="__main__")

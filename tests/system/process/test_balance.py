@@ -105,7 +105,7 @@ async def test_a_new_broker_gets_its_share_and_another_is_drained_under_load() -
                 assert code == 0
                 assert all(move["reasons"] for move in planned["moves"])
                 assert (await shares(client, "replicas"))[4] == 0, "a plan changes nothing"
-                code, out, err = await cluster_command(cluster, "balance", "--apply")
+                code, out, err = await cluster_command(cluster, "balance", "--execute")
                 assert (code, err) == (0, ""), err
                 for what in ("replicas", "leaders"):
                     found = (await shares(client, what)).values()

@@ -61,7 +61,7 @@ def test_a_node_is_added_gets_its_share_and_is_removed_again():
 
                 assert "nothing was changed" in run(cluster, "balance")
                 assert replicas() == [[1], [1]]
-                run(cluster, "balance", "--apply")
+                run(cluster, "balance", "--execute")
                 wait_until(lambda: replicas() == [[1], [2]], replicas)
                 assert "run `pegel cluster drain 2` first" in refusal()
 

@@ -9,8 +9,9 @@ import pytest
 
 import pegel
 from dev.support.load import PATIENCE, Load
-from dev.support.upgrades import RECENT_CASES, ROOT, Nodes, sources_of
+from dev.support.upgrades import ROOT, Nodes, sources_of
 from pegel.runtime.free_ports import Ports
+from pegel_bench.chaos.releases import PEERS
 from pegel_bench.systems.stutter import stuttering
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
@@ -25,7 +26,7 @@ async def until_partitions(client, condition):
 
 
 async def lose_the_majority(nodes, client):
-    """Broker 1 leads partition 0: it goes on, if it is of this release. Then it is replaced."""
+    """Broker 1 leads partition 0, and goes on. Then it is replaced."""
     for n in CONTROLLERS[:2]:
         nodes.pause(n)
     await asyncio.sleep(3.0)  # all leases have expired
@@ -40,7 +41,7 @@ async def lose_the_majority(nodes, client):
 async def lose_a_leader_beside_a_slow_broker(nodes, client, load):
     await until_partitions(client, lambda partitions: all(len(p.isr) == 3 for p in partitions))
     with stuttering(nodes, 3):
-        await asyncio.sleep(6.0)  # leaders of this release have found out by now
+        await asyncio.sleep(6.0)  # leaders have found out by now
         nodes.pause(1)
         await load.more(100)
         await asyncio.sleep(3.0)  # its session has expired
@@ -51,7 +52,7 @@ async def lose_a_leader_beside_a_slow_broker(nodes, client, load):
 @pytest.mark.parametrize(
     "old_nodes", [{2, 3}, {3, 4, 5, 6}], ids=["old followers", "old controllers"]
 )
-@pytest.mark.parametrize("commit", RECENT_CASES)
+@pytest.mark.parametrize("commit", PEERS)
 def test_nothing_is_lost(commit, old_nodes, tmp_path):
     async def main(nodes, old):
         for n in (*nodes.clients, *CONTROLLERS):

@@ -197,7 +197,7 @@ def test_one_controller_continues_if_the_others_lost_their_disks(tmp_path: Path)
     assert (code, "has no metadata log" in out) == (1, True), out
     code, out = asyncio.run(recover(1))
     assert (code, "its voters are 1, 2, 3" in out) == (0, True), out
-    code, out = asyncio.run(recover(1, "--apply"))
+    code, out = asyncio.run(recover(1, "--execute"))
     assert (code, "node 1 is the only voter now" in out) == (0, True), out
     with LocalCluster(brokers=3, data_dir=data_dir) as cluster:
         asyncio.run(give_votes_back(cluster))

@@ -23,12 +23,12 @@ def test_recovery_is_refused_while_the_other_voters_have_a_leader(tmp_path: Path
         config = ["--config", f"{home}/server.properties"]
         directory = ["--data-dir", str(home), "--node-id", str(follower)]
         for words in (config, [*config, "--restored"], directory):
-            done = CliRunner().invoke(recover, [*words, "--apply"])
+            done = CliRunner().invoke(recover, [*words, "--execute"])
             assert done.exit_code == 1, done.output
             assert "its voters are 1, 2, 3" in done.output
             assert f"nothing was changed. Start node {follower} as it is" in done.output
         (home / "server.properties").unlink()
-        done = CliRunner().invoke(recover, [*directory, "--apply"])
+        done = CliRunner().invoke(recover, [*directory, "--execute"])
         assert done.exit_code == 1, done.output
         assert "does not report whether it has a leader, so nothing was changed" in done.output
 
@@ -39,7 +39,7 @@ def test_the_data_directory_is_enough_to_find_the_other_voters() -> None:
         cluster.terminate(follower)
         home = cluster.nodes[follower].data_dir
         (home / "server.properties").unlink()
-        words = ["--data-dir", str(home), "--node-id", str(follower), "--apply"]
+        words = ["--data-dir", str(home), "--node-id", str(follower), "--execute"]
         done = CliRunner().invoke(recover, words)
         assert done.exit_code == 1, done.output
         assert "the quorum works, so nothing was changed" in done.output

@@ -1,4 +1,4 @@
-"""Directories of earlier releases are upgraded node by node while a client writes.
+"""Nodes are upgraded one by one while a client writes; releases that are too old are refused.
 
 The old release comes from this repository's history; without that, the test is skipped.
 """
@@ -6,86 +6,24 @@ The old release comes from this repository's history; without that, the test is 
 from __future__ import annotations
 
 import asyncio
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import pytest
 
 import pegel
 from dev.support.load import PATIENCE, Load
-from dev.support.tiers import marked
-from dev.support.upgrades import RECENT_CASES, ROOT, Nodes, roll, sources_of
+from dev.support.upgrades import ROOT, Nodes, roll, sources_of
+from dev.support.waiting import wait_until
 from pegel.runtime.free_ports import Ports
-from pegel_bench.chaos.releases import COMMITS, RELEASES
-from tests.system.process.shared_value import share_a_value
+from pegel_bench.chaos.releases import COMMITS, PEERS
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
 WITHOUT_TRANSACTION_AGES = COMMITS["0.4.0"]
 
 
-@pytest.mark.parametrize("release", marked(RELEASES, pytest.mark.nightly, except_for=["format-3"]))
-def test_an_upgrade(release: str, tmp_path: Path) -> None:
-    """Voters have directory ids since format 3; those of older releases get theirs."""
-
-    async def main(nodes: Nodes, old: Path) -> None:
-        for n in nodes.clients:
-            nodes.start(n, old)
-        for n in nodes.clients:
-            await asyncio.to_thread(nodes.ready, n)
-        async with pegel.AsyncClient(nodes.bootstrap) as client:
-            await client.admin.create_topic("t", partitions=3, replication=3)
-            async with Load(client, "t", 3) as load:
-                await load.more(100)
-                before = await client.admin.describe_quorum()
-                if release != "format-3":
-                    assert {v.directory_id for v in before.voters} == {None}
-                await roll(nodes, ROOT, load)
-                async with asyncio.timeout(PATIENCE):
-                    while None in {v.directory_id for v in before.voters}:
-                        await asyncio.sleep(0.1)
-                        before = await client.admin.describe_quorum()
-                    while len(ids := list(tmp_path.glob("*/log/metadata-log-id"))) < 3:
-                        await asyncio.sleep(0.1)
-            assert len({file.read_text() for file in ids}) == 1
-            assert len({v.directory_id for v in before.voters}) == 3
-            assert await load.findings(client) == []
-
-    with ExitStack() as stack:
-        nodes = Nodes(tmp_path, stack.enter_context(Ports()))
-        stack.callback(nodes.close)
-        asyncio.run(main(nodes, sources_of(RELEASES[release], tmp_path / "old")))
-
-
-@pytest.mark.parametrize("release", marked(RELEASES, pytest.mark.nightly, except_for=["format-3"]))
-def test_a_downgrade(release: str, tmp_path: Path) -> None:
-    """Features that the old release does not support have to be disabled first."""
-
-    async def main(nodes: Nodes, old: Path) -> None:
-        for n in nodes.clients:
-            nodes.start(n, old)
-        for n in nodes.clients:
-            await asyncio.to_thread(nodes.ready, n)
-        async with pegel.AsyncClient(nodes.bootstrap) as client:
-            await client.admin.create_topic("t", partitions=3, replication=3)
-            async with Load(client, "t", 3) as load:
-                await roll(nodes, ROOT, load)
-                await share_a_value(nodes)
-                for feature in await client.admin.describe_features():
-                    if feature.level > feature.lowest == 0:
-                        await client.admin.update_feature(
-                            feature.name, 0, downgrade=True, unsafe=True
-                        )
-                await roll(nodes, old, load)
-            assert await load.findings(client) == []
-
-    with ExitStack() as stack:
-        nodes = Nodes(tmp_path, stack.enter_context(Ports()))
-        stack.callback(nodes.close)
-        asyncio.run(main(nodes, sources_of(RELEASES[release], tmp_path / "old")))
-
-
-@pytest.mark.parametrize("commit", RECENT_CASES)
+@pytest.mark.parametrize("commit", PEERS)
 def test_an_upgrade_from_a_recent_release_and_back(commit: str, tmp_path: Path) -> None:
     """Nothing has to be disabled first."""
 
@@ -112,8 +50,8 @@ def test_an_upgrade_from_a_recent_release_and_back(commit: str, tmp_path: Path) 
 
 
 @pytest.mark.nightly
-def test_an_open_transaction_outlasts_an_upgrade_and_back(tmp_path: Path) -> None:
-    """Today's producer snapshots have an entry for its age, which 0.4.0 must skip."""
+def test_an_open_transaction_outlasts_an_upgrade(tmp_path: Path) -> None:
+    """The producer snapshots of 0.4.0 have no entry for its age."""
 
     async def main(nodes: Nodes, old: Path) -> None:
         async def start(sources: Path) -> None:
@@ -128,12 +66,12 @@ def test_an_open_transaction_outlasts_an_upgrade_and_back(tmp_path: Path) -> Non
             await client.admin.create_topic("t", partitions=1, replication=3)
             producer = client.producer(transactional_id="job", transaction_timeout=600.0)
             async with producer.transaction():
-                for sources in (ROOT, old, ROOT):
+                for sources in (old, ROOT, ROOT):
                     await producer.send("t", b"x", timestamp=1)
                     await start(sources)
                     (held,) = (await client.admin.held_back([("t", 0)], timeout=PATIENCE)).values()
                     assert (held.hangs, held.producer.open_since_offset) == (False, 0)
-                    assert (held.producer.last_written_ms > 1) == (sources == ROOT)
+                assert held.producer.last_written_ms > 1
             async with client.consumer(
                 "t", offset_reset="earliest", isolation="read_committed"
             ) as consumer:
@@ -145,3 +83,31 @@ def test_an_open_transaction_outlasts_an_upgrade_and_back(tmp_path: Path) -> Non
         nodes = Nodes(tmp_path, stack.enter_context(Ports()))
         stack.callback(nodes.close)
         asyncio.run(main(nodes, sources_of(WITHOUT_TRANSACTION_AGES, tmp_path / "old")))
+
+
+@pytest.mark.parametrize(
+    ("controllers", "old_nodes"),
+    [((1, 2, 3), {2, 3}), ((4, 5, 6), {1}), ((4, 5, 6), {2, 3, 4, 5, 6})],
+    ids=["a new controller", "an old broker", "a new broker"],
+)
+def test_a_release_before_0_8_0_is_refused(controllers, old_nodes, tmp_path: Path) -> None:
+    """Node 1 does not join the others, and its log says how to upgrade."""
+    old, log = sources_of(COMMITS["0.7.0"], tmp_path / "old"), tmp_path / "1.log"
+
+    async def brokers(bootstrap: str) -> set[int]:
+        async with pegel.AsyncClient(bootstrap) as client:
+            return {
+                b.node_id for b in (await client.admin.describe_cluster()).brokers if not b.fenced
+            }
+
+    with Ports() as ports, closing(Nodes(tmp_path, ports, controllers)) as nodes:
+        others = old if 2 in old_nodes else ROOT
+        for n in {*nodes.clients, *controllers}:
+            nodes.start(n, others)
+        for n in nodes.running:
+            nodes.ready(n)
+        nodes.stop(1)
+        nodes.start(1, old if 1 in old_nodes else ROOT)
+        advice = "runs Pegel 0.7.0, but only 0.8.0 and later work together with this release"
+        wait_until(lambda: advice in log.read_text(), "node 1 has logged the refusal")
+        assert asyncio.run(brokers(nodes.bootstrap)) == {2, 3}

@@ -1,4 +1,4 @@
-"""The files of 0.4.0 are no damage: not its time indexes, nor what it changes after a rollback."""
+"""The time indexes of 0.4.0 are no damage."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ async def _assert_intact(client: pegel.AsyncClient, topic: str) -> None:
         assert (await client.admin.check_replica(topic, 0, broker)).state == "intact"
 
 
-def test_an_upgrade_a_rollback_and_another_upgrade(tmp_path: Path) -> None:
+def test_an_upgrade(tmp_path: Path) -> None:
     async def use(bootstrap: str, work) -> None:
         async with pegel.AsyncClient(bootstrap) as client:
             await work(client)
@@ -80,17 +80,14 @@ def test_an_upgrade_a_rollback_and_another_upgrade(tmp_path: Path) -> None:
     steps = (
         (old, _write_with_a_wrong_clock),
         (ROOT, _check_and_expire),
-        (old, _remove_a_segment),
+        (ROOT, _remove_a_segment),
         (ROOT, _find_all_intact),
     )
     with Ports() as ports:
         nodes = Nodes(tmp_path, ports)
         for sources, work in steps:
             with closing(nodes):
-                for n in nodes.clients:
-                    nodes.start(n, sources, "--set", "log.retention.check.interval.ms=200")
-                for n in nodes.clients:
-                    nodes.ready(n)
+                nodes.start_all(sources, "--set", "log.retention.check.interval.ms=200")
                 asyncio.run(use(nodes.bootstrap, work))
     logged = "".join(log.read_text() for log in tmp_path.glob("*.log"))
     assert "index_rebuilt" in logged

@@ -60,7 +60,7 @@ async def test_lines_are_produced_and_consumed() -> None:
             cluster,
             "produce",
             "t",
-            "-k",
+            "-K",
             ":",
             "--compression",
             "zstd",
@@ -92,7 +92,7 @@ async def test_lines_are_produced_and_consumed() -> None:
             cluster, "consume", "t", "-p", "1", "--offset", "-2", "--exit-at-end"
         )
         assert len(out.splitlines()) == 2
-        code, out, err = await pegel(cluster, "produce", "t", "-k", ":", stdin=b"a:b\nnone\n")
+        code, out, err = await pegel(cluster, "produce", "t", "-K", ":", stdin=b"a:b\nnone\n")
         assert code == 1
         assert err.startswith("pegel: line 2 has no ':' between key and value; everything up to ")
 

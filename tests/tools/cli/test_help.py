@@ -46,7 +46,7 @@ def test_help(path: tuple[str, ...]) -> None:
 def test_commands_share_one_vocabulary(path: tuple[str, ...]) -> None:
     options = [one for one in COMMANDS[path].params if isinstance(one, click.Option)]
     flags = {flag for one in options for flag in one.opts}
-    if flags & {"--dry-run", "--execute", "--apply"}:
+    if flags & {"--dry-run", "--execute"}:
         assert flags >= {"--dry-run", "--execute"}
     assert "--partition" not in flags or "-p" in flags
     are_shared = [isinstance(one, ConnectionOption) for one in options]
@@ -56,7 +56,7 @@ def test_commands_share_one_vocabulary(path: tuple[str, ...]) -> None:
 @pytest.mark.parametrize(
     ("line", "name", "value"),
     [
-        ("cluster balance --apply", "execute", True),
+        ("cluster balance --execute", "execute", True),
         ("cluster balance --watch --dry-run", "execute", False),
         ("cluster drain 1", "execute", True),
         ("cluster drain 1 --dry-run", "execute", False),
@@ -81,5 +81,5 @@ def test_contradictions_are_refused_and_the_help_shows_one_spelling() -> None:
     ):
         with pytest.raises(click.UsageError):
             COMMANDS["cluster", command].make_context(command, line.split())
-    assert "--apply" not in CliRunner().invoke(pegel, "cluster balance --help").output
+    assert "--replication-factor" not in CliRunner().invoke(pegel, "topics create --help").output
     assert pegel.get_command(click.Context(pegel), "acls") is COMMANDS["rights",]

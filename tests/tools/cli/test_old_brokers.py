@@ -30,19 +30,17 @@ async def test_missing_information_from_old_brokers_is_no_error() -> None:
 async def test_nodes_with_different_releases_are_pointed_out() -> None:
     async with fake_cluster(brokers=2) as cluster:
         cluster.versions[ApiKey.DESCRIBE_NODES] = 0
-        both = [DescribedNode(node_id=1, version="0.3.0"), DescribedNode(node_id=2)]
+        both = [
+            DescribedNode(node_id=1, version="0.8.0"),
+            DescribedNode(node_id=2, version="0.9.0"),
+        ]
         cluster.script(ApiKey.DESCRIBE_NODES, DescribeNodesResponse(nodes=both))
         _, out, _ = await pegel(cluster, "cluster", "describe")
         assert out.splitlines()[1].endswith("VERSION")
-        assert "nodes run different versions (0.3.0: 1; earlier: 2)" in out
-        same = [DescribedNode(node_id=i, version="0.3.0") for i in (1, 2)]
+        assert "nodes run different versions (0.8.0: 1; 0.9.0: 2)" in out
+        same = [DescribedNode(node_id=i, version="0.8.0") for i in (1, 2)]
         cluster.script(ApiKey.DESCRIBE_NODES, *[DescribeNodesResponse(nodes=same)] * 2)
         _, out, _ = await pegel(cluster, "cluster", "describe")
         assert "different" not in out
         _, out, _ = await pegel(cluster, "cluster", "describe", "--json")
-        assert json.loads(out)["versions"] == {"1": "0.3.0", "2": "0.3.0"}
-        # The active controller has an earlier release, so the nodes' releases are unknown.
-        cluster.script(ApiKey.DESCRIBE_NODES, DescribeNodesResponse(nodes=both[1:]))
-        _, out, _ = await pegel(cluster, "cluster", "describe")
-        assert "VERSION" not in out
-        assert "different" not in out
+        assert json.loads(out)["versions"] == {"1": "0.8.0", "2": "0.8.0"}

@@ -26,7 +26,7 @@ from pegel_tools.cli.main import pegel
 from pegel_tools.cli.shared import value_types
 from tests.tools.cli.commands import COMMANDS
 
-PREVIEW_FLAGS = {"--dry-run", "--execute", "--apply", "--yes"}
+PREVIEW_FLAGS = {"--dry-run", "--execute", "--yes"}
 # For each command, the arguments with which it would change something. A line that ends with "?"
 # is also a preview without --dry-run.
 PREVIEWS = {

@@ -206,7 +206,7 @@ async def test_a_file_saved_on_windows() -> None:
         text = "Zürich:1\r\nb:2\r\n\r\n"
         for data in text.encode("utf-16"), text.encode("utf-8-sig"), text.encode("cp1252"):
             more = ("--encoding", "cp1252") if data.startswith(b"Z") else ()
-            assert (await pegel(cluster, "produce", "t", "-k", ":", *more, stdin=data))[0] == 0
+            assert (await pegel(cluster, "produce", "t", "-K", ":", *more, stdin=data))[0] == 0
             got = decode_batch(log.batches[-1][1])
             assert (got.keys, got.values) == (["Zürich".encode(), b"b"], [b"1", b"2"])
         code, _, err = await pegel(cluster, "produce", "t", stdin="text\n".encode("utf-16-le"))

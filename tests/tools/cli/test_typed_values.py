@@ -51,7 +51,7 @@ UNDERSTOOD: dict[str, dict[str, Any]] = {
 PAST = {
     ("groups", "reset-offsets", "--to-time"),
     ("topics", "trim", "--before-time"),
-    ("backup", "prune", "--before"),
+    ("backup", "prune", "--before-time"),
     ("backup", "restore", "--until"),
 }
 

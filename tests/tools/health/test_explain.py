@@ -14,6 +14,7 @@ from pegel.admin.types import (
     ClusterDescription,
     DamagedReplica,
     LogDir,
+    NodeDescription,
     PartitionDescription,
     QuorumDescription,
     QuorumReplica,
@@ -389,14 +390,13 @@ def test_advice_names_other_brokers_only_if_there_are_any(
 
 def test_health_lists_some_corrupt_replicas_and_counts_the_rest() -> None:
     sole = [PartitionDescription(n, -1, 5, (1,), (1,), (1,)) for n in range(7)]
-    failed = {("t", n): {1: DAMAGE} for n in range(7)}
-    problems = find_problems(_cluster(), [_topic(*sole)], {"t": 1}, (), failed)
+    damaged = tuple(DamagedReplica("t", n, DAMAGE, "", "") for n in range(7))
+    nodes = [NodeDescription(1, 0, (), damaged=damaged)]
+    problems = find_problems(_cluster(), [_topic(*sole)], {"t": 1}, nodes=nodes)
     told = [p.text for p in problems if "damaged" in p.text]
-    assert told[0] == f"the replica of t-0 on broker 1 is damaged: {DAMAGE}"
+    assert told[0].startswith(f"the replica of t-0 on broker 1 is damaged: {DAMAGE}")
     assert problems[0].command == "pegel explain t 0"
     assert (len(told), told[-1]) == (6, "2 more damaged replicas")
-    whole = _partition(1, (1, 2, 3))
-    assert find_problems(_cluster(), [_topic(whole)], {"t": 1}, (), failed) == []
 
 
 @pytest.mark.parametrize(
@@ -416,7 +416,7 @@ def test_a_disk_is_reported_long_before_it_is_full(
     directory = LogDir(2, "/d", None, 100 << 30, usable_mib << 20, ())
     for leader in (1, 2):
         topics = [_topic(_partition(leader, (1, 2, 3)))]
-        problems = find_problems(_cluster(), topics, {"t": 1}, [directory], None, reserved)
+        problems = find_problems(_cluster(), topics, {"t": 1}, [directory], reserved)
         assert text in "".join(p.text for p in problems)
         # If another broker leads, no client is rejected.
         assert worst(problems) is min(health, Health.UNAVAILABLE if leader == 2 else Health(1))

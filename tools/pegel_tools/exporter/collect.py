@@ -365,7 +365,7 @@ class ClusterWatch:
 
 
 def _lacks_coordinator(metadata: MetadataResponse) -> bool:
-    """Apache Kafka and brokers before 0.5.0 do not say what their lists leave out."""
+    """Apache Kafka does not say what its lists leave out."""
     return any(
         p.leader_id < 0 for t in metadata.topics if t.name == GROUPS_TOPIC for p in t.partitions
     )

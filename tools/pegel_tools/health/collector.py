@@ -16,8 +16,6 @@ from typing import NamedTuple
 from pegel.admin.events import (
     BROKER_FENCED,
     BROKER_REGISTERED,
-    PARTITION_CHANGED,
-    REPLICA_FAILED,
     ClusterEvent,
 )
 from pegel.admin.types import ClusterDescription, TopicDescription
@@ -26,7 +24,7 @@ from pegel.errors import AuthorizationError, PegelError
 from pegel_tools.health import reading
 from pegel_tools.health.config_mismatch import Settings
 from pegel_tools.health.disks import DiskState, probe_disks
-from pegel_tools.health.explain import failed_replicas, fence_reasons
+from pegel_tools.health.explain import fence_reasons
 from pegel_tools.health.local_nodes import local_nodes
 from pegel_tools.health.optional_apis import if_supported
 from pegel_tools.health.problem import Problem
@@ -109,17 +107,10 @@ class Collector:
     def on_events(self, events: Sequence[ClusterEvent]) -> None:
         """Take the next events of the cluster's history."""
         kept = self._events
-        damaged = {partition for partition, brokers in self.facts.damage.items() if brokers}
-        for e in events:
-            if e.kind == REPLICA_FAILED:
-                damaged.add((e.topic, e.partition))
-            may_end_repair = e.kind == PARTITION_CHANGED and (e.topic, e.partition) in damaged
-            if may_end_repair or e.kind in {BROKER_FENCED, BROKER_REGISTERED, REPLICA_FAILED}:
-                kept.append(e)
+        kept += (e for e in events if e.kind in {BROKER_FENCED, BROKER_REGISTERED})
         self.facts = replace(
             self.facts,
             fenced_for=fence_reasons(kept),
-            damage=failed_replicas(kept),
             elections=self.facts.elections.after(events, self._wall_ms()),
         )
 

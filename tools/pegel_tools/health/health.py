@@ -67,7 +67,6 @@ def find_problems(
     topics: Sequence[TopicDescription],
     min_insync_replicas: Mapping[str, int],
     log_dirs: Sequence[LogDir] = (),
-    failed: Mapping[tuple[str, int], Mapping[int, str]] | None = None,
     reserved: Mapping[int, int] | None = None,
     *,
     fenced_for: Mapping[int, str] | None = None,
@@ -77,7 +76,6 @@ def find_problems(
     """All problems, worst first.
 
     Args:
-        failed: by partition and broker, the problem with each replica whose files are damaged.
         min_insync_replicas: by topic, at least for those with replicas out of sync.
         reserved: log.dir.reserved.bytes by broker, for those that have it.
         fenced_for: by fenced broker, the controller's keyword for the reason.
@@ -98,7 +96,7 @@ def find_problems(
         if d.error
     ]
     problems += _short_of_room(log_dirs, reserved or {}, topics, nodes)
-    damaged = _damaged(topics, failed or {}, nodes)
+    damaged = _damaged(topics, nodes)
     problems += damaged[:_NAMED_MAX]
     if len(damaged) > _NAMED_MAX:
         more = len(damaged) - _NAMED_MAX
@@ -567,30 +565,17 @@ def damaged_replicas(
     ]
 
 
-def _damaged(
-    topics: Sequence[TopicDescription],
-    failed: Mapping[tuple[str, int], Mapping[int, str]],
-    nodes: Sequence[NodeDescription],
-) -> list[Problem]:
-    """Brokers report their damage. For those before 0.5.0, only the history (``failed``) has it."""
-    reported, problems = reported_damage(nodes), []
-    for topic in topics:
-        for p in topic.partitions:
-            for broker, replica in reported.get((topic.name, p.partition), {}).items():
-                problems.append(
-                    _damage(topic.name, p, broker, with_repair(replica), advice_on(replica, p))
-                )
-        problems += [
-            _damage(topic.name, p, broker, why)
-            for p, broker, why in damaged_replicas(topic, failed)
-            if broker not in reported.get((topic.name, p.partition), ())
-        ]
-    return problems
+def _damaged(topics: Sequence[TopicDescription], nodes: Sequence[NodeDescription]) -> list[Problem]:
+    reported = reported_damage(nodes)
+    return [
+        _damage(topic.name, p, broker, with_repair(replica), advice_on(replica, p))
+        for topic in topics
+        for p in topic.partitions
+        for broker, replica in reported.get((topic.name, p.partition), {}).items()
+    ]
 
 
-def _damage(
-    topic: str, p: PartitionDescription, broker: int, why: str, advice: str = ""
-) -> Problem:
+def _damage(topic: str, p: PartitionDescription, broker: int, why: str, advice: str) -> Problem:
     return Problem(
         Health.DEGRADED if p.leader >= 0 else Health.UNAVAILABLE,
         f"the replica of {topic}-{p.partition} on broker {broker} is damaged: {why}",

@@ -42,7 +42,7 @@ async def _why_incomplete(
     timeout: float | None,
     topics: Sequence[TopicDescription] | None = None,
 ) -> str:
-    # Apache Kafka and brokers before 0.5.0 name no offline partitions, but the metadata does.
+    # Apache Kafka names no offline partitions, but the metadata does.
     if not offline:
         if topics is None:  # A request that named a hidden topic would count as a denied one.
             topics = await admin.list_topics(internal=True, timeout=timeout)

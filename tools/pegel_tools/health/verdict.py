@@ -74,7 +74,6 @@ class ClusterFacts:
         slow: brokers whose disks respond late.
         waiting: by partition, the replica that has not confirmed its newest records for a while.
         stalled: leaders, and followers that have stopped copying from them.
-        damage: by partition and broker, the problem with each damaged replica.
         reserved: log.dir.reserved.bytes by broker, for those that have it.
         settings: the settings of the brokers that have told them.
         addon_problems: what the checks of add-ons have found.
@@ -99,7 +98,6 @@ class ClusterFacts:
     moves: Sequence[Reassignment] = ()
     log_dirs: Sequence[LogDir] = ()
     reserved: Mapping[int, int] = field(default_factory=dict)
-    damage: Mapping[tuple[str, int], Mapping[int, str]] = field(default_factory=dict)
     fenced_for: Mapping[int, str] = field(default_factory=dict)
     quorum: QuorumDescription | None = None
     nodes: Sequence[NodeDescription] = ()
@@ -199,7 +197,6 @@ def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
         [] if has_stopped else topics,  # naming some partitions would hide the cause
         facts.min_insync_replicas,
         facts.log_dirs,
-        facts.damage,
         facts.reserved,
         fenced_for=facts.fenced_for,
         brokers=brokers,

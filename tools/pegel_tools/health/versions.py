@@ -8,8 +8,6 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from pegel.client import AsyncClient
 
-EARLIER = "earlier"  # a release before 0.2.0, which does not report its version
-
 
 async def versions_of(client: AsyncClient, timeout: float) -> dict[int, str]:
     """The version of each live node; empty if the cluster does not tell."""
@@ -19,9 +17,7 @@ async def versions_of(client: AsyncClient, timeout: float) -> dict[int, str]:
         nodes = await client.admin.describe_nodes(timeout=timeout)
     except PegelError:  # not a Pegel cluster, no controller, or not authorized
         return {}
-    if not any(node.version for node in nodes):
-        return {}
-    return {node.node_id: node.version or EARLIER for node in nodes}
+    return {node.node_id: node.version for node in nodes if node.version}
 
 
 def difference(versions: Mapping[int, str]) -> str:

@@ -30,8 +30,8 @@ class Obstacle(Enum):
     NO_SOURCE = (
         "no other replica is in sync and known to be intact",
         (
-            "start the partition's other brokers, and upgrade those of earlier releases; if none "
-            "has an intact replica, keep all files and see PegelLogCorruption in the runbook"
+            "start the partition's other brokers; if none has an intact replica, keep all files "
+            "and see PegelLogCorruption in the runbook"
         ),
     )
     NEEDED_FOR_WRITES = (

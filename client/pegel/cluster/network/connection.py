@@ -13,7 +13,6 @@ from pegel.cluster.network.other_services import (
     HTTP,
     IS_CONTROLLER,
     IS_HTTP,
-    is_controller,
 )
 from pegel.errors import (
     ConnectionFailedError,
@@ -246,8 +245,6 @@ class Connection:
                         except ConnectionFailedError:
                             if connection.hung_up and await speaks_tls(network, host, port):
                                 raise HandshakeError(Cause.ENCRYPTED) from None
-                            if connection.hung_up and await is_controller(network, host, port):
-                                connection.stranger = IS_CONTROLLER
                             raise error from None
                     connection._refuse_controller()
                 else:

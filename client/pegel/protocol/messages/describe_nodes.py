@@ -28,7 +28,7 @@ class DescribedNode(Struct):
     clock_ahead_ms: int = int64("0+")
     # Live nodes that it cannot reach.
     unreachable: list[int] = array("int32", "0+")
-    # Its release; missing from releases before 0.2.0.
+    # Its release.
     version: str = string("0+", tag=0)
     # How many folders with records it has set aside, and the paths of the first ones.
     set_aside_count: int = int32("0+", tag=1)
@@ -65,5 +65,4 @@ class DescribeNodesResponse(Message):
     error_code: int = int16("0+")
     error_message: str | None = string("0+", None, nullable="0+")
     nodes: list[DescribedNode] = array(DescribedNode, "0+")
-    # Missing from releases before 0.6.0.
     countdowns: list[DescribedCountdown] = array(DescribedCountdown, "0+", tag=0)

@@ -14,7 +14,7 @@ class TopicRequest(Struct):
 class DescribeProducersRequest(Message):
     topics: list[TopicRequest] = array(TopicRequest, "0+")
     # Pegel's own: only the producers with an open transaction, and as their ``last_timestamp`` the
-    # broker's time of their latest write. Apache Kafka and brokers before 0.5.0 ignore it.
+    # broker's time of their latest write. Apache Kafka ignores it.
     only_open: bool = boolean("0+", tag=FIRST_OWN_TAG)
 
 

@@ -31,8 +31,7 @@ class WatchStateRequest(Message):
 
     Responds at the first one, or after ``max_wait_ms``. ``reads``: what to get when there is one.
 
-    ``at_controller``: set by older clients, which prefer the node of the active controller. Brokers
-    decline with THROTTLING_QUOTA_EXCEEDED, and the client asks any broker without it.
+    ``at_controller``: unused; it keeps its place in version 2.
     """
 
     ranges: list[StateRange] = array(StateRange, "0+")

@@ -149,22 +149,6 @@ async def test_who_watches_also_learns_whose_turn_it_is_unless_a_topic_demands_t
         assert refused.error_code == ErrorCode.INVALID_REQUEST
 
 
-async def test_an_older_client_that_prefers_the_active_controller_is_sent_to_any_broker() -> None:
-    async with running_node() as node:
-        client = await node.connect()
-        revision = (await transact(client, put("a"))).revision
-        request = w.WatchStateRequest(
-            ranges=[w.StateRange(key="a")], from_revision=revision, max_wait_ms=20_000
-        )
-        for at_controller, expected in (
-            (True, (ErrorCode.THROTTLING_QUOTA_EXCEEDED, 0)),
-            (False, (ErrorCode.NONE, 1)),
-        ):
-            request.at_controller = at_controller
-            response = await client.ask(request, 2, w.WatchStateResponse)
-            assert (response.error_code, len(response.events)) == expected
-
-
 async def test_large_reads_wait_for_each_other_while_small_ones_and_watches_go_on(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -13,6 +13,7 @@ from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.shared_state import OperationKind
 from pegel.runtime.clock import RealClock
+from pegel.runtime.version import NUMBER
 from pegel_controller.addons.locks import requests as state_requests
 from pegel_controller.addons.locks.messages import (
     ChangeStateRequest,
@@ -45,7 +46,9 @@ async def test_what_a_controller_supports_is_known_from_before_it_joined(tmp_pat
         active = await cluster.active()
         follower = next(node for node in cluster.nodes.values() if node is not active)
         await until(lambda: bool(follower.image.cluster_id), "it belongs to the cluster")
-        joining = HelloRequest(9, ROLE_CONTROLLER, follower.cluster_id(), features=FEATURES)
+        joining = HelloRequest(
+            9, ROLE_CONTROLLER, follower.cluster_id(), features=FEATURES, version=NUMBER
+        )
         follower.greet(joining)
         await active._leadership.record(ControllerRegisteredRecord(9, "127.0.0.1", free_port()))
         known = follower.controller.brokers

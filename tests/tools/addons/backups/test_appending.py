@@ -46,8 +46,7 @@ def cluster(*able: bool) -> Any:
 async def test_offsets_are_kept_only_if_every_broker_supports_it() -> None:
     assert await keep_offsets(cluster(True, True), 1)
     assert not await keep_offsets(cluster(False, False), 1)
-    with pytest.raises(BackupError, match="1 runs an older release"):
-        await keep_offsets(cluster(True, False), 1)
+    assert not await keep_offsets(cluster(True, False), 1)
 
 
 TP = TopicPartition("t", 1)

@@ -42,7 +42,7 @@ async def test_the_commands(tmp_path: Path) -> None:
 
         nothing = 1, f"pegel: there is no backup in {place}\n"
         assert await backup("list") == nothing
-        assert await backup("prune", "--before", "0s", "--execute") == nothing
+        assert await backup("prune", "--before-time", "0s", "--execute") == nothing
         assert not place.exists()
         async with pegel.AsyncClient(bootstrap) as client:
             await client.create_topic("orders")
@@ -59,8 +59,10 @@ async def test_the_commands(tmp_path: Path) -> None:
             assert [one["topics"] for one in json.loads(out)["moments"]] == [2, 2]
             assert len((await backup("list"))[1].splitlines()) == 3
             assert (await backup("verify"))[1].startswith("2 backups can be restored")
-            assert (await backup("prune", "--before", "0s"))[1].startswith("would remove 1 backup")
-            assert (await backup("prune", "--before", "0s", "--execute"))[0] == 0
+            assert (await backup("prune", "--before-time", "0s"))[1].startswith(
+                "would remove 1 backup"
+            )
+            assert (await backup("prune", "--before-time", "0s", "--execute"))[0] == 0
             assert (await backup("verify"))[1].startswith("1 backup can be restored")
 
             await client.delete_topic("orders")

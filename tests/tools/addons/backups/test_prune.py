@@ -120,7 +120,7 @@ async def test_the_last_backup_that_can_be_restored_stays(tmp_path: Path, lost: 
     async with new_cluster() as client:
         _, (time, records), _ = await three_hours(client, tmp_path)
         (tmp_path / f"data/000000003.{lost}").unlink()
-        done = CliRunner().invoke(backup, ["prune", str(tmp_path), "--before=0s", "--execute"])
+        done = CliRunner().invoke(backup, ["prune", str(tmp_path), "--before-time=0s", "--execute"])
         assert (done.exit_code, "1 old backup must stay" in done.output) == (1, True), done.output
         store = DirectoryStore(str(tmp_path))
         assert await restored(store, until_ms=time) == records

@@ -101,7 +101,7 @@ async def test_schemas_from_files(registry: SchemaRegistry, tmp_path: Path) -> N
 
     async with fake_cluster() as cluster:
         cluster.add_topic("t")
-        arguments = ["produce", "t", "-k:", "--schema-registry", registry.url, *schemas]
+        arguments = ["produce", "t", "-K:", "--schema-registry", registry.url, *schemas]
         code, _, err = await pegel(cluster, *arguments, stdin=lines)
         assert code == 1
         assert "line 4 has a value that does not match the schema: city must be of type" in err

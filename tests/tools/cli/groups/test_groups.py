@@ -235,7 +235,7 @@ async def test_a_consumer_stopped_by_ctrl_c_commits_what_it_printed() -> None:
         (["consume", "t", "-g", "g", "--offset", "3"], "reset-offsets"),
         (["explain"], "give a TOPIC or --group"),
         (["explain", "t", "--group", "g"], "give a TOPIC or --group"),
-        (["produce", "t", "--json-lines", "-k", ":"], "--key-separator"),
+        (["produce", "t", "--json-lines", "-K", ":"], "--key-separator"),
         (["produce", "t", "-H", "nonsense"], "NAME=VALUE"),
         (["topics", "alter", "t"], "--set"),
     ],

@@ -12,8 +12,8 @@ from tests.tools.cli.harness import node_and_commands
 async def test_a_format_tells_tombstones_from_empty_values():
     async with node_and_commands() as (_, run):
         await run("topics create a b")
-        assert "--key" not in (await run("produce a -k : -Z -H h=1", stdin=b"k:v\ngone:\n")).err
-        assert "use --key" in (await run("produce b -k alice", stdin=b"xalice\n")).err
+        assert "--key" not in (await run("produce a -K : -Z -H h=1", stdin=b"k:v\ngone:\n")).err
+        assert "use --key" in (await run("produce b -K alice", stdin=b"xalice\n")).err
         done = await run(r"consume a b -o0 -e --rack r -f '%t%p@%o %k=%s %S %h\n'")
         assert sorted(done.out.splitlines()) == [
             "a0@0 k=v 1 h=1",

@@ -38,26 +38,15 @@ Told = Callable[[int, int], Awaitable[None]]
 
 
 async def keep_offsets(cluster: Cluster, timeout: float) -> bool:
-    """Whether the brokers can append records at their own offsets.
-
-    Raises:
-        BackupError: only some can, because an upgrade is in progress.
-    """
+    """Whether the brokers can append records at their own offsets."""
     await cluster.metadata.refresh(timeout=timeout)
-    brokers = list(cluster.metadata.view.brokers.values())
-    older = []
-    for endpoint in brokers:
+    for endpoint in list(cluster.metadata.view.brokers.values()):
         connection = await cluster.pool.get(endpoint)
         try:
             connection.version_for(ApiKey.RESTORE_RECORDS)
         except UnsupportedVersionError:
-            older.append(endpoint)
-    if 0 < len(older) < len(brokers):
-        raise BackupError(
-            f"{older[0]} runs an older release, which cannot keep the offsets of restored records: "
-            "upgrade it first"
-        )
-    return not older
+            return False
+    return True
 
 
 class Target(Protocol):

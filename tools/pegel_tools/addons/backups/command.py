@@ -447,9 +447,8 @@ def restore(
 @backup.command()
 @_place
 @time_option(
-    "--before",
     "--before-time",
-    unlisted=["--before"],
+    "before",
     text="Remove older backups.",
     past=True,
     required=True,

@@ -57,7 +57,7 @@ limit_option = click.option(
 
 @click.command()
 @cluster_options
-@preview_options("Carry out the plan. Implied by --watch.", default=None, also=["--apply"])
+@preview_options("Carry out the plan. Implied by --watch.", default=None)
 @click.option("--watch", is_flag=True, help="Keep checking, and carry out each new plan.")
 @click.option(
     "--interval",

@@ -23,7 +23,6 @@ from pegel_tools.cli.shared.options import cluster_options, connect, fail, json_
 from pegel_tools.cli.shared.output import echo, highlight, print_json, print_table, warn_unchecked
 from pegel_tools.cli.shared.times import show_seconds
 from pegel_tools.cli.shared.vocabulary import (
-    aliased_option,
     checked_topics,
     explains_patterns,
     matching,
@@ -267,15 +266,12 @@ async def delete(names: tuple[str, ...], bootstrap: str, timeout: float, as_json
 @time_option("--to-time", text="Go to this time.", past=True)
 @click.option("--to-offset", type=click.IntRange(min=0), help="Go to this offset.")
 @click.option("--shift-by", type=int, help="Skip this many records; go back if negative.")
-@aliased_option(
+@click.option(
     "--from-file",
-    also=["--to-file"],
     type=click.File("rb"),
     help="Restore the offsets in this CSV file, as `pegel groups export-offsets` writes it.",
 )
-@aliased_option(
-    "--from-group", also=["--to-group"], metavar="GROUP", help="Copy the offsets of this group."
-)
+@click.option("--from-group", metavar="GROUP", help="Copy the offsets of this group.")
 @preview_options("Change the offsets. Without this, only show them.", default=None)
 @json_option()
 async def reset_offsets(

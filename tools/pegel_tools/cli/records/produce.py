@@ -24,7 +24,7 @@ from pegel_tools.cli.shared.options import (
 )
 from pegel_tools.cli.shared.output import echo, print_json
 from pegel_tools.cli.shared.value_types import AckChoice
-from pegel_tools.cli.shared.vocabulary import partition_option, side_option, side_value
+from pegel_tools.cli.shared.vocabulary import partition_option
 
 if TYPE_CHECKING:
     from pegel.types import OffsetRange
@@ -67,19 +67,15 @@ def _with_tombstones(split: Split) -> Split:
     return nulled
 
 
-def _separator(context: click.Context, _option: click.Parameter, text: str | None) -> str | None:
-    """Accept ``-k`` too, which other tools use for the key itself."""
-    short: str | None = side_value(context, "short_separator")
-    if None not in (short, text) and short != text:
-        echo("pegel: -k is another name for -K, and is ignored; for a key, use --key", err=True)
-    name, chosen = ("-k", short) if text is None else ("-K", text)
-    if chosen is not None and any(map(str.isalnum, chosen.replace("\\t", ""))):
+def _separator(_context: click.Context, _option: click.Parameter, text: str | None) -> str | None:
+    """Warn of a separator that looks like a key."""
+    if text is not None and any(map(str.isalnum, text.replace("\\t", ""))):
         echo(
-            f"pegel: {name} is --key-separator, so each line is cut at {chosen!r}; to give the "
+            f"pegel: -K is --key-separator, so each line is cut at {text!r}; to give the "
             "records this key, use --key",
             err=True,
         )
-    return chosen
+    return text
 
 
 def _print_offsets(records: OffsetRange, as_json: bool) -> None:
@@ -102,7 +98,6 @@ def _print_offsets(records: OffsetRange, as_json: bool) -> None:
     callback=_separator,
     help=r"Separates the key from the value (\t is a tab).",
 )
-@side_option("-k", "short_separator", hidden=True)
 @click.option("--key", metavar="KEY", help="Give every record this key.")
 @click.option(
     "-Z",

@@ -51,15 +51,12 @@ def side_value(context: click.Context, name: str) -> Any:
     return context.meta.get(f"{__name__}.{name}")
 
 
-def preview_options(
-    action: str, *, default: bool | None, also: Sequence[str] = ()
-) -> Callable[[F], F]:
+def preview_options(action: str, *, default: bool | None) -> Callable[[F], F]:
     """``--dry-run`` and ``--execute``, which the command gets as one argument, ``execute``.
 
     Args:
         action: the help of ``--execute``.
         default: the value without either flag; None if the command decides that itself.
-        also: other spellings of ``--execute``.
     """
 
     def decide(context: click.Context, _option: click.Parameter, execute: bool) -> bool | None:
@@ -72,8 +69,8 @@ def preview_options(
     usual = " This is the default."
     preview = "Only show what would be done." + usual * (default is False)
     dry_run = side_option("--dry-run", is_flag=True, help=preview)
-    execute = aliased_option(
-        "--execute", also=also, is_flag=True, callback=decide, help=action + usual * bool(default)
+    execute = click.option(
+        "--execute", is_flag=True, callback=decide, help=action + usual * bool(default)
     )
     return lambda function: dry_run(execute(function))
 
@@ -104,9 +101,7 @@ def partition_argument(default: int | None = None) -> Callable[[F], F]:
 def time_option(*names: str, text: str, past: bool, **attributes: Any) -> Callable[[F], F]:
     """A time in milliseconds since 1970; with ``past``, a future one is refused."""
     kind = PAST_TIME if past else TIME
-    return click.option(
-        *names, cls=Aliased, type=kind, metavar="TIME", help=f"{text} {_TIMES}", **attributes
-    )
+    return click.option(*names, type=kind, metavar="TIME", help=f"{text} {_TIMES}", **attributes)
 
 
 def explains_patterns(function: F) -> F:

@@ -102,7 +102,7 @@ _replication_option = partial(
     aliased_option,
     "-r",
     "--replication",
-    also=["--replication-factor", "--replicas"],
+    also=["--replication-factor"],
     type=REPLICAS,
 )
 

@@ -28,9 +28,7 @@ if TYPE_CHECKING:
     metavar="N",
     help="Delete records before offset N; needs --partition.",
 )
-@time_option(
-    "--before-time", "--before", unlisted=["--before"], text="Delete older records.", past=True
-)
+@time_option("--before-time", text="Delete older records.", past=True)
 @click.option("--all", "everything", is_flag=True, help="Delete all records that exist now.")
 @preview_options("Delete the records. Without this, only show them.", default=None)
 @json_option()

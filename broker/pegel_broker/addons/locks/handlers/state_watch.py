@@ -52,10 +52,6 @@ async def watch(request: Request[WatchStateRequest]) -> WatchStateResponse:
     try:
         check_offered(broker.image)
         _check(rights, message.ranges, reads)
-        if message.at_controller:
-            # Older clients try the node of the active controller first. If it accepted, they would
-            # all watch on the event loop that elects leaders. After this, they choose any broker.
-            return WatchStateResponse(error_code=ErrorCode.THROTTLING_QUOTA_EXCEEDED)
         return await _next_changes(broker, message, rights, reads, deadline)
     except StateError as error:
         return WatchStateResponse(error_code=error.code, error_message=error.message)
