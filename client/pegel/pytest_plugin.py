@@ -141,12 +141,10 @@ def _say(config: pytest.Config, text: str) -> None:
 
 
 def _wanted(config: pytest.Config, make: type[ClusterSpec], owner: str) -> ClusterSpec:
-    settings = {}
-    for line in config.getini("kafka_settings"):
-        name, equals, value = line.partition("=")
-        if not equals:
-            raise ValueError(f"kafka_settings has {line!r}, which is not NAME=VALUE")
-        settings[name.strip()] = value.strip()
+    from pegel.runtime.parsing.pairs import split_setting
+
+    lines = config.getini("kafka_settings")
+    settings = dict(split_setting(line, "NAME=VALUE, as kafka_settings needs") for line in lines)
     keep = 0.0 if owner else _number(config, "keep", float)  # no other run will reuse it
     version = _option(config, "version")
     return make(_number(config, "brokers", int), settings, keep, version, owner)

@@ -240,5 +240,12 @@ def kafka_script(name: str, arguments: tuple[str, ...]) -> None:
 def _reported() -> Iterator[None]:
     try:
         yield
-    except (ContainerError, NodeConfigError, OSError, PegelError, PropertiesError) as error:
+    except (
+        ContainerError,
+        NodeConfigError,
+        OSError,
+        PegelError,
+        PropertiesError,
+        UnicodeError,
+    ) as error:
         raise click.ClickException(str(error)) from None

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from pegel.runtime.disk import RealDisk
-from pegel.runtime.parsing import properties_file
+from pegel.runtime.untrusted_text import decode_text
 from pegel_deploy.settings import PlanError
 
 T = TypeVar("T")
@@ -20,8 +20,12 @@ OPTIONS_FILE = "plan.json"
 
 
 def read(file: Path) -> str:
-    """The text of a properties file, or of another small one, with ``\n`` at the end of lines."""
-    text = properties_file.decode(RealDisk().read_small(str(file)))
+    """The text of a properties file, or of another small one, with ``\n`` at the end of lines.
+
+    Raises:
+        OSError, UnicodeError: the message names the file.
+    """
+    text = decode_text(RealDisk().read_small(str(file)), str(file))
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 

@@ -11,7 +11,6 @@ interrupted at any point, and run again.
 from __future__ import annotations
 
 import argparse
-import codecs
 import fcntl
 import hashlib
 import json
@@ -58,10 +57,10 @@ class InstallError(Exception):
 
 
 def read_text(file: Path) -> str:
-    data = file.read_bytes()
-    wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    text = data.decode("utf-16" if wide else "utf-8-sig", errors="surrogateescape")
-    return text.replace("\r\n", "\n")
+    try:
+        return file.read_text("utf-8-sig")
+    except UnicodeDecodeError:
+        raise InstallError(f"{file} is not UTF-8 text: save it as UTF-8") from None
 
 
 def read_settings(file: Path) -> dict[str, str]:
@@ -401,7 +400,7 @@ class Installer:
             self._copy_files(trial)
             for node in self._nodes:
                 text = read_text(trial / node.file).replace("/etc/pegel/", f"{trial}/")
-                (trial / node.file).write_text(text, "utf-8", "surrogateescape")
+                (trial / node.file).write_text(text, "utf-8")
                 if problems := self._problems(trial / node.file).replace(str(trial), "/etc/pegel"):
                     raise InstallError(f"{node} would not start:\n{problems}")
         finally:

@@ -9,18 +9,19 @@ import asyncio
 import os
 import threading
 from dataclasses import replace
+from itertools import product
 from pathlib import Path
 
 import click
 import pytest
 
 from dev.support.world import real_world
-from pegel.errors import PegelError
 from pegel.producer.lines import JsonLines, PlainLines, Split
 from pegel.runtime.parsing import properties_file
 from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.network.authentication import read_users
+from pegel_broker.node.server_command import read_config
 from pegel_tools.cli.records.input_lines import InputLines
 from pegel_tools.cli.shared.login import read_password
 
@@ -41,7 +42,7 @@ CLEAN = {
     "users": "# The first\nadmin:s3cret\nalice:pass word\n",
     "password": "s3cret\n",
 }
-ENCODINGS = ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "cp1252"]
+RECORDS = "keyed", "json"
 LINES = {
     "as it is": lambda text: text,
     "ends of Windows": lambda text: text.replace("\n", "\r\n"),
@@ -54,7 +55,7 @@ LINES = {
 
 def _read(kind: str, path: Path) -> object:
     if kind == "config":
-        return node_config(properties_file.parse(properties_file.decode(path.read_bytes())))
+        return read_config(str(path))
     if kind == "users":
         return [(user.name, user.secret) for user in read_users(real_world(0), str(path))]
     if kind == "password":
@@ -78,29 +79,26 @@ async def _records(path: Path, split: Split) -> object:
         os.close(fd)
 
 
-@pytest.mark.parametrize("encoding", ENCODINGS)
-@pytest.mark.parametrize("kind", CLEAN)
+@pytest.mark.parametrize(
+    ("kind", "encoding"),
+    [*product(CLEAN, ["utf-8", "utf-8-sig"]), *product(RECORDS, ["utf-16", "utf-32"])],
+)
 def test_a_file_can_be_read_however_it_was_saved(kind: str, encoding: str, tmp_path: Path) -> None:
     clean = tmp_path / "clean"
     clean.write_text(CLEAN[kind], "utf-8")
     right = _read(kind, clean)
-    # The encoding of records is never guessed: they may contain any bytes.
-    unknown = kind in ("keyed", "json") and encoding in ("utf-16-le", "utf-16-be", "cp1252")
     for change in LINES.values():
         saved = tmp_path / "saved"
         saved.write_bytes(change(CLEAN[kind]).encode(encoding))
-        if not unknown:
-            assert _read(kind, saved) == right
-        elif (kind, encoding) != ("keyed", "cp1252"):
-            with pytest.raises(PegelError, match="give its encoding with --encoding"):
-                _read(kind, saved)
+        assert _read(kind, saved) == right
 
 
-@pytest.mark.parametrize("kind", ["users", "password"])
-def test_ambiguous_code_pages_are_reported(kind: str, tmp_path: Path) -> None:
-    (tmp_path / "file").write_bytes("jürgen:schlüssel\n".encode("cp1252"))
-    with pytest.raises((NodeConfigError, click.UsageError), match="save it as UTF-8"):
-        _read(kind, tmp_path / "file")
+@pytest.mark.parametrize("encoding", ["utf-16", "cp1252"])
+@pytest.mark.parametrize("kind", ["config", "users", "password"])
+def test_other_encodings_are_refused_by_name(kind: str, encoding: str, tmp_path: Path) -> None:
+    (tmp_path / "saved").write_bytes("jürgen:a€b\n".encode(encoding))
+    with pytest.raises((NodeConfigError, click.UsageError), match="saved is not UTF-8 text: save"):
+        _read(kind, tmp_path / "saved")
 
 
 @pytest.mark.parametrize(

@@ -315,10 +315,15 @@ def test_the_plan_may_change_its_own_settings_but_not_the_operators(host: FakeHo
     assert "log.retention.hours" in host.refusal()
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "latin-1"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 def test_settings_are_read_however_an_editor_saved_them(tmp_path: Path, encoding: str) -> None:
     (tmp_path / "file").write_bytes("a = 1,\\\r\n2\r\n# für=uns\r\nb:3\r\n".encode(encoding))
     assert read_settings(tmp_path / "file") == {"a": "1,2", "b": "3"}
+
+
+def test_settings_in_another_encoding_are_refused_by_name(host: FakeHost) -> None:
+    (host.plan / "h1/etc/server.properties").write_text(SETTINGS, "utf-16")
+    assert "server.properties is not UTF-8 text" in host.install()
 
 
 def test_a_refused_setting_names_the_installed_file(host: FakeHost) -> None:

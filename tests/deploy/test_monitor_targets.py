@@ -28,7 +28,7 @@ RULE = "groups: [{name: größe, rules: []}]\n"
 
 
 def test_own_rules_are_read_however_they_were_saved_and_loaded_beside_pegels(tmp_path):
-    for name, encoding in ("a.yml", "utf-8-sig"), ("alerts.YAML", "utf-16"), (".a.yml", "cp1252"):
+    for name, encoding in ("a.yml", "utf-8-sig"), ("alerts.YAML", "utf-8"), (".a.yml", "cp1252"):
         (tmp_path / name).write_text(RULE, encoding)
     (tmp_path / "notes.txt").write_text("no rules")
     rules = own_rules.read(tmp_path)

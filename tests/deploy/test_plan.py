@@ -20,7 +20,6 @@ from click.testing import CliRunner
 from cryptography import x509
 
 import pegel
-from dev.support.tiers import marked
 from dev.support.waiting import wait_until
 from pegel.runtime.certificates import certificates_in
 from pegel.runtime.parsing import properties_file
@@ -150,9 +149,7 @@ def test_hosts_never_install_pegel_by_its_name(tmp_path: Path) -> None:
     assert not (tmp_path / "plan").exists()
 
 
-@pytest.mark.parametrize(
-    "encoding", marked(["utf-8-sig", "utf-16", "latin-1"], pytest.mark.ci, except_for=["utf-8-sig"])
-)
+@pytest.mark.parametrize("encoding", ["utf-8-sig", pytest.param("utf-8", marks=pytest.mark.ci)])
 def test_custom_settings_are_kept_however_an_editor_saved_them(
     tmp_path: Path, encoding: str
 ) -> None:

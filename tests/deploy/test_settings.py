@@ -62,10 +62,9 @@ def output(tmp_path: Path) -> Path:
     return tmp_path / "plan"
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", pytest.param("utf-16", marks=pytest.mark.ci)])
 @pytest.mark.ci
-def test_added_brokers_get_the_settings_for_all_hosts(output: Path, encoding: str) -> None:
-    (output / SHARED).write_bytes("# für immer\r\nlog.retention.hours = -1".encode(encoding))
+def test_added_brokers_get_the_settings_for_all_hosts(output: Path) -> None:
+    (output / SHARED).write_bytes("# für immer\r\nlog.retention.hours = -1".encode("utf-8-sig"))
     _plan(output, *HOSTS, "h4", "--brokers=2", "--sync")
     assert _values(output, "log.retention.hours") == ["-1"] * 8
     assert _values(output, SYNC_KEY) == ["1"] * 8

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import click
 
-from pegel.runtime.secret_settings import without_secrets
-from pegel_bench.shared.lines import Lines
+from pegel.runtime.parsing.pairs import split_setting
+from pegel_bench.shared.lines import progress_lines
 from pegel_bench.shared.options import INTERRUPTED, OutputFile, write_results
 from pegel_tools.cli.shared.value_types import Directory
 
@@ -19,13 +19,10 @@ from pegel_tools.cli.shared.value_types import Directory
 def _pairs(
     _context: click.Context, _option: click.Parameter, texts: tuple[str, ...]
 ) -> dict[str, str]:
-    found = {}
-    for text in texts:
-        key, separator, value = text.partition("=")
-        if not separator or not key:
-            raise click.BadParameter(f"{without_secrets(text)!r} is not KEY=VALUE")
-        found[key] = value
-    return found
+    try:
+        return dict(map(split_setting, texts))
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
 
 
 def _names(_context: click.Context, _option: click.Parameter, text: str | None) -> tuple[str, ...]:
@@ -156,21 +153,19 @@ def chaos(as_json: bool, html_file: str | None, **chosen: object) -> None:
         raise click.UsageError(
             "--min-insync must not exceed --replication, which must not exceed --brokers"
         )
-    lines = Lines()
-    campaign = Campaign(options, lines.say, lines.status)
     # Handle SIGTERM like Ctrl-C: stop the cluster and print the report before exiting.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     interrupted = False
-    try:
-        campaign.run()
-    except ClusterError as error:
-        raise click.ClickException(str(error)) from None
-    except KeyboardInterrupt:
-        interrupted = True
-    outcome = campaign.outcome
-    if interrupted:
-        lines.say(f"interrupted after {len(outcome.rounds)} rounds")
-    lines.clear()
+    with progress_lines() as lines:
+        campaign = Campaign(options, lines.say, lines.status)
+        outcome = campaign.outcome
+        try:
+            campaign.run()
+        except ClusterError as error:
+            raise click.ClickException(str(error)) from None
+        except KeyboardInterrupt:
+            interrupted = True
+            lines.say(f"interrupted after {len(outcome.rounds)} rounds")
     if as_json:
         click.echo(json.dumps(report.document(outcome)))
     elif outcome.rounds:

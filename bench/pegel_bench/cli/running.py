@@ -23,6 +23,7 @@ from pegel_bench.shared.options import (
 )
 from pegel_tools.cli.shared.login import chosen_login
 from pegel_tools.cli.shared.options import chosen_tls, fail, parse_settings
+from pegel_tools.sizes import size_text
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -184,10 +185,10 @@ def _announce(console: Console, bench: Bench) -> None:
             continue
         source = bootstrap_source() if target is bench.targets[0] else "--compare"
         space = bench.space[target.name]
-        free = "unknown" if space.at_first is None else f"{space.at_first / 1e6:,.0f} MB"
+        free = "unknown" if space.at_first is None else size_text(space.at_first)
         console.print(
             f"measuring an existing cluster, from {source}: {target.version}\n"
-            f"each measurement writes at most {space.usual(bench.replication) / 1e6:,.1f} MB to a "
+            f"each measurement writes at most {size_text(space.usual(bench.replication))} to a "
             "topic of its own\n"
             f"replication factor {bench.replication}, free space {free}; "
             "other clients may slow down",

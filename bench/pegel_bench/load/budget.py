@@ -18,6 +18,7 @@ from pegel_bench.load.spec import (
     TransactionLoad,
     WriteLoad,
 )
+from pegel_tools.sizes import size_text
 
 NOTE = "stopped early to stay within the byte budget (--budget, and the free disk space)"
 WARM_UP_SHARE = 0.25
@@ -39,8 +40,8 @@ def fitted(spec: _Write, budget: int, processes: int = 1) -> _Write:
     allowed = int(budget / each)
     if (needed := _least_records(spec, processes)) > allowed:
         raise PegelError(
-            f"this load needs {needed * each / 1e6:,.1f} MB, but its budget is "
-            f"{budget / 1e6:,.1f} MB: write fewer or smaller records, free disk space on the "
+            f"this load needs {size_text(needed * each)}, but its budget is "
+            f"{size_text(budget)}: write fewer or smaller records, free disk space on the "
             "brokers, or raise --budget"
         )
     if isinstance(spec, EndToEndLoad) and (spec.payload_file or not spec.rate):

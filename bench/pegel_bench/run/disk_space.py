@@ -12,6 +12,7 @@ from functools import partial
 import pegel
 from pegel.errors import BrokerError, PegelError
 from pegel_bench.systems.targets import Target, administer
+from pegel_tools.sizes import size_text
 
 # For each load, if the brokers do not tell their free space and the user has named no budget.
 BLIND_BUDGET = 250_000_000
@@ -124,6 +125,6 @@ class DiskSpace:
         if free is not None and free < _ALARM_SHARE * self.at_first:
             raise PegelError(
                 "the load was stopped, because the free disk space has fallen from "
-                f"{self.at_first / 1e6:,.0f} MB to {free / 1e6:,.0f} MB: other programs are "
+                f"{size_text(self.at_first)} to {size_text(free)}: other programs are "
                 "writing too"
             )

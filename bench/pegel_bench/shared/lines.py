@@ -2,28 +2,28 @@
 
 from __future__ import annotations
 
-import sys
-
-import click
-
-_CLEAR = "\r\x1b[K"
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import NamedTuple
 
 
-class Lines:
+class Lines(NamedTuple):
+    """``say`` prints an event, and ``status`` shows the current activity."""
+
+    say: Callable[[str], None]
+    status: Callable[[str], None]
+
+
+@contextmanager
+def progress_lines() -> Iterator[Lines]:
     """The status line appears only on terminals; a file or a pipe gets the events."""
+    from rich.console import Console
+    from rich.live import Live
+    from rich.text import Text
 
-    def __init__(self) -> None:
-        self._on_terminal = sys.stderr.isatty()
-
-    def say(self, text: str) -> None:
-        """Print an event."""
-        click.echo((_CLEAR if self._on_terminal else "") + text, err=True)
-
-    def status(self, text: str) -> None:
-        """Show the current activity, until the next call of either method."""
-        if self._on_terminal:
-            click.echo(f"{_CLEAR}{text} …", err=True, nl=False)
-
-    def clear(self) -> None:
-        if self._on_terminal:
-            click.echo(_CLEAR, err=True, nl=False)
+    console = Console(stderr=True, soft_wrap=True)
+    with Live(console=console, transient=True, auto_refresh=False, redirect_stdout=False) as live:
+        yield Lines(
+            say=lambda text: console.print(Text(text)),
+            status=lambda text: live.update(Text(f"{text} …"), refresh=True),
+        )

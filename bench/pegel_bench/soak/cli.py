@@ -7,7 +7,7 @@ import sys
 
 import click
 
-from pegel_bench.shared.lines import Lines
+from pegel_bench.shared.lines import progress_lines
 from pegel_bench.shared.options import INTERRUPTED
 from pegel_tools.cli.shared.options import fail, parse_settings
 from pegel_tools.cli.shared.output import print_json, print_table
@@ -101,22 +101,19 @@ def soak(as_json: bool, minutes: float, settings: tuple[str, ...], **chosen: obj
     options = Options(seconds=minutes * 60, settings=of_brokers, **chosen)  # type: ignore[arg-type]
     if options.replication > options.brokers:
         raise click.UsageError("--replication must not exceed --brokers")
-    lines = Lines()
-    run = Soak(options, lines.say, lines.status)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     interrupted = False
-    try:
-        run.run()
-    except (ClusterError, PegelError) as error:
-        lines.clear()
-        if not run.outcome.findings:  # otherwise the findings mention it, and where the data is
-            fail(str(error))
-    except KeyboardInterrupt:
-        interrupted = True
-    lines.clear()
+    with progress_lines() as lines:
+        run = Soak(options, lines.say, lines.status)
+        try:
+            run.run()
+        except (ClusterError, PegelError) as error:
+            if not run.outcome.findings:  # otherwise the findings mention it, and where the data is
+                fail(str(error))
+        except KeyboardInterrupt:
+            interrupted = True
+            lines.say("interrupted before everything that was written had been read")
     outcome = run.outcome
-    if interrupted:
-        lines.say("interrupted before everything that was written had been read")
     if as_json:
         print_json(report.document(outcome))
     else:

@@ -18,6 +18,7 @@ from pegel.runtime.free_ports import HOST, RANGE, Ports
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted
 from pegel.runtime.secret_settings import holds_secret
+from pegel.runtime.untrusted_text import decode_text
 from pegel_broker.local_cluster.directory_lock import NODE_LOCK, holder, last_holder
 from pegel_broker.local_cluster.raft_files import has_entries, was_heard_of
 from pegel_broker.membership.local_nodes import joined_controllers, removed_brokers
@@ -270,7 +271,9 @@ def settings_before(directory: Path, layout: Layout) -> list[dict[str, str]]:
     for node_id in sorted(layout.nodes):  # some files may be missing
         try:
             file = directory / f"node-{node_id}" / "server.properties"
-            found.append(properties_file.parse(properties_file.decode(file.read_bytes())))
+            found.append(properties_file.parse(decode_text(file.read_bytes(), str(file))))
+        except UnicodeError as error:  # its settings must not be dropped in silence
+            raise click.ClickException(str(error)) from None
         except (OSError, ValueError):
             continue
     return found

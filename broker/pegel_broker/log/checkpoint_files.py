@@ -10,6 +10,8 @@ import uuid
 from collections.abc import Iterable, Mapping
 
 from pegel.runtime.checksum import crc32c
+from pegel.runtime.parsing import properties_file
+from pegel.runtime.untrusted_text import decode_text
 
 RECOVERY_POINT_FILE = "recovery-point-offset-checkpoint"
 HIGH_WATERMARK_FILE = "replication-offset-checkpoint"
@@ -55,7 +57,6 @@ _DIRECTORY = re.compile(r"([a-zA-Z0-9._-]+)(?:-|\++)(\d+)\Z")
 _RENAMED_DIRECTORY = re.compile(r".+-\d+\.[0-9a-f]{32}(-[a-z]+)\Z")
 _SEGMENT = re.compile(r"(\d{20})(\.\w+)\Z")
 _PROPERTY_SPECIAL = re.compile(r"([\\:=#! ])")
-_PROPERTY_ESCAPES = re.compile(r"\\(.)")
 
 
 class CheckpointError(ValueError):
@@ -183,16 +184,10 @@ def _escaped(match: re.Match[str]) -> str:
 
 def decode_properties(data: bytes) -> dict[str, str]:
     """Parse Java properties. Raises CheckpointError."""
-    properties = {}
-    for line in data.decode("utf-8", "replace").splitlines():
-        stripped = line.strip()
-        if not stripped or stripped[0] in "#!":
-            continue
-        key, separator, value = stripped.partition("=")
-        if not separator:
-            raise CheckpointError(f"line {stripped!r} has no '='")
-        properties[key.strip()] = _PROPERTY_ESCAPES.sub(r"\1", value.strip())
-    return properties
+    try:
+        return properties_file.parse(decode_text(data, "the file"))
+    except ValueError as error:
+        raise CheckpointError(str(error)) from None
 
 
 def encode_clean_shutdown(broker_epoch: int, offline: Iterable[tuple[str, int]] = ()) -> bytes:

@@ -8,7 +8,8 @@ from collections.abc import Sequence
 
 from pegel.runtime import World
 from pegel.runtime.threads import in_thread
-from pegel.security.password_file import UserLine, decode_users, parse_users
+from pegel.runtime.untrusted_text import decode_text
+from pegel.security.password_file import UserLine, parse_users
 from pegel.security.scram import (
     MIN_ITERATIONS,
     SALT_BYTES,
@@ -126,7 +127,7 @@ async def reset_users(config: NodeConfig, world: World, broker: Broker) -> None:
     if not resets_users(config) or not world.disk.exists(path):
         return
     try:
-        users = parse_first_users(decode_users(world.disk.read_small(path), path), path)
+        users = parse_first_users(decode_text(world.disk.read_small(path), path), path)
         world.disk.remove(path)
         world.disk.sync_directory(config.data_dir)
     except (OSError, ValueError) as error:
@@ -180,7 +181,7 @@ async def _credentials(world: World, users: Sequence[UserLine]) -> tuple[Credent
 def read_users(world: World, path: str) -> list[UserLine]:
     """Raises NodeConfigError."""
     try:
-        return parse_first_users(decode_users(world.disk.read_small(path), path), path)
+        return parse_first_users(decode_text(world.disk.read_small(path), path), path)
     except OSError as error:
         reason = error.strerror or error
         raise NodeConfigError(f"{USERS_FILE_KEY}={path} cannot be read: {reason}") from None

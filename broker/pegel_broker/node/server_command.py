@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 import click
 
 from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.secret_settings import without_secrets
+from pegel.runtime.parsing.pairs import split_setting
+from pegel.runtime.untrusted_text import decode_text
 
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig
@@ -250,7 +251,7 @@ def read_config(
         values = {}
         if config_file is not None:
             values = properties_file.parse(
-                properties_file.decode(RealDisk().read_small(config_file))
+                decode_text(RealDisk().read_small(config_file), config_file)
             )
             if options.get("roles") is None:
                 values = as_still_known(Path(config_file), values)
@@ -282,7 +283,7 @@ def read_config(
         ) from None
     except properties_file.PropertiesError as error:
         raise click.UsageError(f"{config_file}, {error}") from None
-    except NodeConfigError as error:
+    except (NodeConfigError, UnicodeError) as error:
         raise click.UsageError(str(error)) from None
 
 
@@ -296,10 +297,10 @@ def declaring(topics: Sequence[str], settings: Mapping[str, str]) -> dict[str, s
 
 def key_and_value(setting: str) -> tuple[str, str]:
     """Split the argument of ``--set``. Raises click.UsageError."""
-    key, separator, value = setting.partition("=")
-    if not separator or not key.strip():
-        raise click.UsageError(f"--set {without_secrets(setting)!r} is not key=value")
-    return key.strip(), value.strip()
+    try:
+        return split_setting(setting)
+    except ValueError as error:
+        raise click.UsageError(f"--set {error}") from None
 
 
 def node_line(node: Node) -> dict[str, object]:

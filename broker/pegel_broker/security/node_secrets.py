@@ -31,12 +31,12 @@ def read_secrets(config: NodeConfig, world: World) -> NodeSecrets | None:
 
 def _read(path: str, world: World) -> tuple[bytes, ...]:
     try:
-        return parse_secrets(decode_text(world.disk.read_small(path)))
+        return parse_secrets(decode_text(world.disk.read_small(path), f"{FILE_KEY}={path}"))
     except OSError as error:
         reason = error.strerror or error
         raise NodeConfigError(f"{FILE_KEY}={path} cannot be read: {reason}") from None
-    except UnicodeError:
-        raise NodeConfigError(f"{FILE_KEY}={path} is not UTF-8 text: save it as UTF-8") from None
+    except UnicodeError as error:
+        raise NodeConfigError(str(error)) from None
     except ValueError as error:
         raise NodeConfigError(f"{FILE_KEY}={path}: {error}") from None
 

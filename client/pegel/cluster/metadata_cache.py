@@ -6,7 +6,7 @@ Only responses change it; ``pegel.cluster.metadata`` requests them.
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from pegel.cluster.network.pool import Endpoint
@@ -18,6 +18,7 @@ from pegel.protocol.messages.metadata import (
     MetadataResponseTopic,
 )
 from pegel.protocol.schema import NULL_UUID
+from pegel.runtime.plurals import joined
 
 # Older versions return leader epochs that may be stale during a reassignment (Kafka before 2.4); a
 # client that relied on them might find no leader at all.
@@ -168,15 +169,9 @@ class ClusterView:
         if len(known.replicas) == 1:
             return f"no leader: its only replica is on broker {down[0]}, which is down"
         if len(down) == len(known.replicas):
-            return f"no leader: its replicas are on brokers {_listed(down)}, which are down"
-        of = f"of its replicas on brokers {_listed(known.replicas)}"
-        return f"no leader: {of} those on {_listed(down)} are down, and the others may miss records"
-
-
-def _listed(nodes: Sequence[int]) -> str:
-    """``1``, ``1 and 2``, ``1, 2 and 3``."""
-    *most, last = map(str, nodes)
-    return f"{', '.join(most)} and {last}" if most else last
+            return f"no leader: its replicas are on brokers {joined(down)}, which are down"
+        of = f"of its replicas on brokers {joined(known.replicas)}"
+        return f"no leader: {of} those on {joined(down)} are down, and the others may miss records"
 
 
 def _predates_growth(known: Topic, topic: MetadataResponseTopic) -> bool:

@@ -9,7 +9,8 @@ from dataclasses import dataclass
 from hashlib import sha256
 
 from pegel.runtime.threads import in_thread
-from pegel.security.password_file import decode_users, parse_users
+from pegel.runtime.untrusted_text import decode_text
+from pegel.security.password_file import parse_users
 from pegel.security.tls import ReloadingValue
 
 _log = logging.getLogger("pegel.http")
@@ -48,7 +49,7 @@ class ListedUsers:
                 raise ValueError(f"{path} cannot be read: {error.strerror or error}") from None
 
         def make(data: bytes) -> Mapping[str, bytes]:
-            lines = parse_users(decode_users(data, path), path, what)
+            lines = parse_users(decode_text(data, path), path, what)
             return {line.name: sha256(line.secret.encode()).digest() for line in lines}
 
         self._kept = ReloadingValue(look, make)

@@ -10,9 +10,10 @@ def counted(number: int, what: str) -> str:
     return f"{number:,} {what}{'' if number == 1 else 's'}"
 
 
-def joined(names: Sequence[str]) -> str:
+def joined(names: Sequence[str | int]) -> str:
     """``a``, ``a and b``, ``a, b and c``; there is at least one."""
-    return f"{', '.join(names[:-1])} and {names[-1]}" if len(names) > 1 else names[0]
+    *most, last = map(str, names)
+    return f"{', '.join(most)} and {last}" if most else last
 
 
 def ordinal(number: int) -> str:

@@ -1,7 +1,7 @@
 """Handles text from outside: file encodings, and control characters in names chosen by clients.
 
-Encodings are determined by byte order marks, not guessed. Characters that a terminal would
-interpret are escaped.
+Text files are UTF-8; only streams of records may have another encoding, which a byte order mark or
+the user names. Characters that a terminal would interpret are escaped.
 """
 
 from __future__ import annotations
@@ -17,8 +17,6 @@ _MARKS = (
     (codecs.BOM_UTF16_LE, "utf-16"),
     (codecs.BOM_UTF16_BE, "utf-16"),
 )
-# Number of consecutive characters that must match before text without a mark counts as UTF-16.
-_ALIKE = 4
 
 # Control characters, line separators, surrogates, and characters that change the text direction.
 _ACTING = "\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ud800-\udfff"
@@ -38,33 +36,16 @@ def visible_json(text: str) -> str:
     return _ACTING_IN_JSON.sub(lambda found: f"\\u{ord(found[0]):04x}", text)
 
 
-def decode_text(data: bytes) -> str:
-    """Decode a whole file: UTF-8, or the encoding shown by a byte order mark or zero bytes.
+def decode_text(data: bytes, name: str) -> str:
+    """Decode the file called ``name`` as UTF-8, without its byte order mark if it has one.
 
     Raises:
-        UnicodeDecodeError: it has another encoding, such as a Windows code page.
+        UnicodeError: it has another encoding. The message names the file, and says what to do.
     """
-    encoding = marked_encoding(data) or unmarked_utf16(data) or "utf-8"
-    return data.decode(encoding)
-
-
-def marked_encoding(data: bytes) -> str | None:
-    """The encoding according to the byte order mark; the codec removes the mark."""
-    return next((encoding for mark, encoding in _MARKS if data.startswith(mark)), None)
-
-
-def unmarked_utf16(data: bytes) -> str | None:
-    """Detects UTF-16 without a mark by the zero in every other byte of ASCII characters."""
-    first = data[: 2 * _ALIKE]
-    if len(first) < 2 * _ALIKE:
-        return None
-    for encoding, high, low in (
-        ("utf-16-le", first[1::2], first[::2]),
-        ("utf-16-be", first[::2], first[1::2]),
-    ):
-        if not any(high) and all(low):
-            return encoding
-    return None
+    try:
+        return data.decode("utf-8-sig")
+    except UnicodeDecodeError:
+        raise UnicodeError(f"{name} is not UTF-8 text: save it as UTF-8") from None
 
 
 class Utf8Stream:
@@ -85,8 +66,7 @@ class Utf8Stream:
         """The text that can be converted so far; call with empty ``data`` at the end.
 
         Raises:
-            UnicodeError: the text does not have the given encoding, or seems to be UTF-16 without a
-                mark.
+            UnicodeError: the text does not have the given encoding.
         """
         at_end = not data
         if not self._begun:
@@ -105,7 +85,7 @@ def _decoder(encoding: str) -> codecs.IncrementalDecoder:
 
 def _found_out(data: bytes, said: str | None) -> tuple[codecs.IncrementalDecoder | None, bytes]:
     """The decoder for text with this beginning, and the data to pass to it."""
-    marked = marked_encoding(data)
+    marked = next((encoding for mark, encoding in _MARKS if data.startswith(mark)), None)
     if said is not None:
         unicode = codecs.lookup(said).name.startswith("utf")
         return _decoder(marked if marked and unicode else said), data
@@ -114,6 +94,4 @@ def _found_out(data: bytes, said: str | None) -> tuple[codecs.IncrementalDecoder
     if marked is not None:
         # Binary lines can start with the same bytes; they end with one byte, UTF-16 lines with two.
         return (_decoder(marked), data) if b"\n" not in data or b"\0" in data else (None, data)
-    if encoding := unmarked_utf16(data):
-        raise UnicodeError(f"it seems to be {encoding.upper()} without a byte order mark")
     return None, data

@@ -6,8 +6,6 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from pegel.runtime.untrusted_text import decode_text
-
 
 @dataclass(frozen=True, slots=True)
 class UserLine:
@@ -16,14 +14,6 @@ class UserLine:
     line: int
     name: str
     secret: str = field(repr=False)
-
-
-def decode_users(data: bytes, path: str) -> str:
-    """Raises ValueError."""
-    try:
-        return decode_text(data)
-    except UnicodeError:
-        raise ValueError(f"{path} is not UTF-8 text: save it as UTF-8") from None
 
 
 def parse_users(text: str, path: str, what: str = "password", instead: str = "") -> list[UserLine]:

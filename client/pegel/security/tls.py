@@ -17,7 +17,7 @@ from pegel.runtime.certificates import (
 )
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.handshakes import Cause
-from pegel.runtime.untrusted_text import marked_encoding, unmarked_utf16
+from pegel.runtime.untrusted_text import decode_text
 
 _log = logging.getLogger("pegel.network")
 
@@ -134,7 +134,10 @@ def read_pem(
             f"{place} is binary: write it as PEM with `openssl x509 -inform der` or, if it is "
             "PKCS #12, `openssl pkcs12 -nodes`"
         )
-    return data.decode(marked_encoding(data) or unmarked_utf16(data) or "utf-8", "replace")
+    try:
+        return decode_text(data, place)
+    except UnicodeError as error:
+        raise PemError(str(error)) from None
 
 
 @contextmanager

@@ -30,9 +30,9 @@ def read(folder: Path = Path(FOLDER)) -> dict[str, str]:
 
 def _text_of(path: Path) -> str:
     try:
-        return decode_text(path.read_bytes())
-    except UnicodeDecodeError:
-        raise MonitorError(f"{path} is not UTF-8: save it with that encoding") from None
+        return decode_text(path.read_bytes(), str(path))
+    except UnicodeError as error:
+        raise MonitorError(str(error)) from None
 
 
 def described(rules: Mapping[str, str]) -> str:

@@ -82,7 +82,7 @@ def test_a_load_is_ended_when_others_fill_the_disk(monkeypatch):
     monkeypatch.setattr(module, "run_workers", lambda *given: given[-1]("measure", []))
     target = Target("target", "", "")
     bench = Bench([target], Watcher(print, print), Interrupt(), {})
-    with pytest.raises(PegelError, match="from 100 MB to 30 MB"):
+    with pytest.raises(PegelError, match=r"from 100 MB to 30\.0 MB"):
         bench.load(target, SPEC, "")
 
 

@@ -25,7 +25,7 @@ def test_other_bytes_are_sent_unchanged(tmp_path):
     ("data", "advice"),
     [
         pytest.param(gzip.compress(b"1"), "compressed with gzip", id="gzip"),
-        pytest.param(TEXT.encode("utf-16-le"), "save it as UTF-8", id="no mark"),
+        pytest.param(TEXT.encode("utf-16")[:-1], "save it as UTF-8", id="cut"),
         pytest.param(b'[\n  {"a": 1}\n]', "jq -c", id="indented"),
     ],
 )

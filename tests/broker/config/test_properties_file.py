@@ -65,13 +65,6 @@ def test_a_line_without_a_setting_is_reported(text: str) -> None:
         properties_file.parse(text)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "latin-1"])
-def test_files_saved_by_different_editors(encoding: str) -> None:
-    assert properties_file.parse(properties_file.decode("broker.rack=Zürich".encode(encoding))) == {
-        "broker.rack": "Zürich"
-    }
-
-
 @given(st.dictionaries(st.text(min_size=1), st.text().map(str.strip)))
 def test_what_is_written_is_read_again(settings: dict[str, str]) -> None:
     assert properties_file.parse(properties_file.write(settings)) == settings

@@ -164,7 +164,7 @@ def test_names_and_passwords_with_surrounding_spaces_are_rejected() -> None:
             parse_first_users(f"b:with in it\n{line}\n", "file")
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 def test_files_of_users_saved_by_different_editors(encoding: str) -> None:
     world = SimpleNamespace(disk=MemoryDisk())
     world.disk.write_file("/users", "jürgen:größe\r\n\r\nb:c".encode(encoding))

@@ -14,7 +14,6 @@ TEXT = "Zürich,€\r\nkey:ß\n\nno end 中"
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32"])
 def test_a_byte_order_mark_determines_the_encoding_however_the_text_is_split(encoding: str) -> None:
     data = TEXT.encode(encoding)
-    assert decode_text(data) == TEXT
     rng = random.Random(7)
     for _ in range(50):
         stream, out, at = Utf8Stream(), b"", 0
@@ -26,20 +25,18 @@ def test_a_byte_order_mark_determines_the_encoding_however_the_text_is_split(enc
 
 
 @pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
-def test_utf16_without_a_byte_order_mark_is_read_from_files_and_reported_in_streams(
+def test_utf16_without_a_byte_order_mark_has_to_be_named(
     encoding: str,
 ) -> None:
     data = "node.id=1\n".encode(encoding)
-    assert decode_text(data) == "node.id=1\n"
-    with pytest.raises(UnicodeError, match=encoding.upper()):
-        Utf8Stream().feed(data)
+    assert Utf8Stream().feed(data) == data
     assert Utf8Stream(encoding).feed(data) == b"node.id=1\n"
 
 
 def test_a_code_page_is_never_guessed() -> None:
     data = "Zürich\n".encode("cp1252")
-    with pytest.raises(UnicodeDecodeError):
-        decode_text(data)
+    with pytest.raises(UnicodeError, match="cities is not UTF-8 text"):
+        decode_text(data, "cities")
     assert Utf8Stream().feed(data) == data
     assert Utf8Stream("cp1252").feed(data).decode() == "Zürich\n"
 

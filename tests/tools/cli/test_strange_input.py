@@ -209,12 +209,9 @@ async def test_a_file_saved_on_windows() -> None:
             assert (await pegel(cluster, "produce", "t", "-K", ":", *more, stdin=data))[0] == 0
             got = decode_batch(log.batches[-1][1])
             assert (got.keys, got.values) == (["Zürich".encode(), b"b"], [b"1", b"2"])
-        code, _, err = await pegel(cluster, "produce", "t", stdin="text\n".encode("utf-16-le"))
-        assert code == 1
-        assert "UTF-16-LE without a byte order mark; give its encoding" in err
 
 
-@pytest.mark.parametrize("data", [b"s3cret", b"s3cret\r\nmore", "s3cret\n".encode("utf-16")])
+@pytest.mark.parametrize("data", [b"s3cret", b"s3cret\r\nmore", "s3cret\n".encode("utf-8-sig")])
 def test_a_password_file_saved_by_different_editors(
     data: bytes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

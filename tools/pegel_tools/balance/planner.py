@@ -33,6 +33,7 @@ from pegel_tools.balance.model import (
     PlanError,
 )
 from pegel_tools.balance.placement import Placement
+from pegel_tools.sizes import size_text
 
 # Exchanges to consider for each broker with too many bytes; planning must take only seconds.
 EXCHANGES_PER_BROKER_MAX = 20
@@ -318,8 +319,8 @@ def _exchange(state: Placement, giver: int, receiver: int) -> bool:
         and state.keeps_racks(other, receiver, giver)
     ):
         return False
-    reason = f"broker {giver} holds {_mb(state.size[giver])}, broker {receiver} "
-    reason += _mb(state.size[receiver])
+    reason = f"broker {giver} holds {size_text(state.size[giver])}, broker {receiver} "
+    reason += size_text(state.size[receiver])
     state.move(number, giver, receiver, reason)
     state.move(other, receiver, giver, reason)
     return True
@@ -329,7 +330,3 @@ def _nearest(by_size: list[tuple[int, int]], size: float) -> list[tuple[int, int
     """The entries just below and above ``size``; each has a size and a partition."""
     at = bisect_left(by_size, (max(size, 0), -1))
     return by_size[max(0, at - 1) : at + 1]
-
-
-def _mb(size: int) -> str:
-    return f"{size / 1e6:,.0f} MB"

@@ -9,8 +9,6 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from pegel.runtime.untrusted_text import decode_text
-
 _BLANKS = " \t\f"
 _NAMED = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 _KEY = re.compile(r"((?:\\.|[^\\=: \t\f])*)[ \t\f]*([=:]?)[ \t\f]*(.*)", re.DOTALL)
@@ -21,14 +19,6 @@ _ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|.)", re.DOTALL)
 
 class PropertiesError(ValueError):
     """A malformed line; the text quotes it."""
-
-
-def decode(data: bytes) -> str:
-    """The text of a file as saved on different systems: UTF-8, UTF-16, or else Latin-1."""
-    try:
-        return decode_text(data)
-    except UnicodeDecodeError:
-        return data.decode("latin-1")
 
 
 def parse(text: str) -> dict[str, str]:

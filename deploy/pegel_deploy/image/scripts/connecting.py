@@ -13,6 +13,7 @@ from pathlib import Path
 import click
 
 import pegel
+from pegel.runtime.parsing.pairs import split_pair
 from pegel.runtime.version import current_version
 from pegel_deploy.image.conventions import ContainerError
 from pegel_deploy.image.forming import UnreachableError
@@ -98,10 +99,10 @@ def client_for(chosen: argparse.Namespace, timeout: float = TIMEOUT) -> Iterator
 
 def key_and_value(text: str) -> tuple[str, str]:
     """The type of an option that takes KEY=VALUE."""
-    key, separator, value = text.partition("=")
-    if not separator or not key.strip():
-        raise argparse.ArgumentTypeError(f"{text!r:.80} is not KEY=VALUE")
-    return key.strip(), value
+    try:
+        return split_pair(text)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
 
 
 def with_hosts(bootstrap: str) -> str:

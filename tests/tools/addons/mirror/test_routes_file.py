@@ -38,8 +38,6 @@ def test_a_file_has_sites_and_routes() -> None:
     "data",
     [
         FILE.encode("utf-8-sig"),
-        FILE.encode("utf-16"),
-        FILE.encode("utf-16-le"),
         FILE.replace("\n", "\r\n").encode(),
         FILE.replace("\n", "\r").encode(),
         FILE.replace("\n", " \n\n").strip().encode(),

@@ -95,7 +95,7 @@ def test_an_ignored_field_is_named_once() -> None:
 async def test_schemas_from_files(registry: SchemaRegistry, tmp_path: Path) -> None:
     """The lines before an invalid one are written."""
     (tmp_path / "key.json").write_text('{"type": "string"}', encoding="utf-8-sig")
-    (tmp_path / "value.AVSC").write_text(json.dumps(ADDRESS), encoding="utf-16")
+    (tmp_path / "value.AVSC").write_text(json.dumps(ADDRESS), encoding="utf-8-sig")
     schemas = [f"--key-schema={tmp_path}/key.json", f"--value-schema={tmp_path}/value.AVSC"]
     lines = 'al:{"city": "Köln"}\r\n\r\n42:{"city": ""}\r\nbo:{"city": 1}\r\n'.encode()
 

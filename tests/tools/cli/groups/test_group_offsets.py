@@ -104,7 +104,7 @@ def test_a_saved_file_has_the_same_offsets(seed):
     offsets = {TopicPartition(rng.choice(["a.b", "7"]), n): rng.getrandbits(63) for n in range(5)}
     lines = [rng.choice(["", "Topic,Partition,Offset"]), *offset_lines(offsets), ",,"]
     text = rng.choice(["\n", "\r\n"]).join(lines).replace(",", rng.choice([",", "; ", "\t"]))
-    assert parse_offsets(text.encode(rng.choice(["utf-8-sig", "utf-16"])), "g") == offsets
+    assert parse_offsets(text.encode(rng.choice(["utf-8-sig", "utf-8"])), "g") == offsets
 
 
 def test_a_file_is_never_guessed_at():

@@ -46,10 +46,7 @@ class Plan(NamedTuple):
 
 def read_plan(data: bytes) -> Plan:
     """Raises ValueError, with a message for the file's author."""
-    try:
-        text = decode_text(data)
-    except UnicodeError:
-        raise ValueError("it is not UTF-8 text: save it as UTF-8") from None
+    text = decode_text(data, "it")
     try:
         document = tomllib.loads("\n".join(re.split(r"\r\n?|\n", text)))
     except tomllib.TOMLDecodeError as error:

@@ -112,7 +112,7 @@ def _read(name: str, option: str) -> New:
             data = file.read(_FILE_BYTES_MAX + 1)
         if len(data) > _FILE_BYTES_MAX:
             raise ValueError(f"it is larger than {_FILE_BYTES_MAX >> 20} MiB")
-        return {"schema": decode_text(data), "schemaType": kind, "references": []}
+        return {"schema": decode_text(data, "it"), "schemaType": kind, "references": []}
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else error
         raise click.BadParameter(f"{name}: {reason}", param_hint=option) from None

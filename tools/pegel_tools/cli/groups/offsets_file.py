@@ -54,10 +54,7 @@ def parse_offsets(data: bytes, group: str) -> dict[TopicPartition, int]:
 def _text(data: bytes) -> str:
     if len(data) > BYTES_MAX:
         raise ValueError(f"the file is larger than {BYTES_MAX >> 20} MiB")
-    try:
-        text = decode_text(data)
-    except UnicodeError:
-        raise ValueError("the file is not UTF-8 text: save it as CSV in UTF-8") from None
+    text = decode_text(data, "the file")
     if re.match(r'\s*\{\s*"', text):
         raise ValueError(
             "the file is JSON, not CSV: export without --json, or convert the file with "

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.parsing import properties_file
 from pegel.runtime.plurals import counted
+from pegel.runtime.untrusted_text import decode_text
 from pegel.security import jaas
 from pegel.security.keystores import read_store
 from pegel.security.tls import Tls
@@ -47,7 +48,7 @@ class ClientProperties:
 
 def read_client_properties(path: str) -> ClientProperties:
     """Read the file, and the key stores that it names. Raises OSError and ValueError."""
-    text = properties_file.decode(RealDisk().read_small(path))
+    text = decode_text(RealDisk().read_small(path), "it")
     if _OF_LIBRDKAFKA.search(text) and "sasl.jaas.config" not in text:
         text = text.replace("\\", "\\\\")
     try:

@@ -243,16 +243,13 @@ def read_password(path: str | None = None, what: str = "password") -> str:
     name = path or "standard input"
     try:
         if path is None:
-            most = SMALL_FILE_MAX + 1
-            data = sys.stdin.buffer.readline(most)  # the writer may keep the pipe open
-            if b"\0" in data:
-                data += sys.stdin.buffer.read(most)  # UTF-16, whose line ends have two bytes
+            data = sys.stdin.buffer.readline(SMALL_FILE_MAX + 1)  # the pipe may stay open
             check_small(data, name)
         else:
             data = RealDisk().read_small(path)
-        line = re.split("[\r\n]", decode_text(data), maxsplit=1)[0]
-    except UnicodeError:
-        raise click.UsageError(f"{name} is not UTF-8 text: save it as UTF-8") from None
+        line = re.split("[\r\n]", decode_text(data, name), maxsplit=1)[0]
+    except UnicodeError as error:
+        raise click.UsageError(str(error)) from None
     except OSError as error:
         raise click.UsageError(f"{name} cannot be read: {error.strerror or error}") from None
     if not line:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 import click
 from click.core import ParameterSource
 
-from pegel.runtime.secret_settings import without_secrets
+from pegel.runtime.parsing.pairs import split_pair
 from pegel_tools.cli.shared.command_config import chosen_properties
 from pegel_tools.cli.shared.group import ConnectionOption
 from pegel_tools.cli.shared.login import (
@@ -306,7 +306,8 @@ def parse_settings(settings: Iterable[str], hint: str) -> dict[str, str]:
     """
     from pegel.runtime.parsing.settings import short_retention, without_unit
 
-    found = dict(parse_pairs(settings, hint, "KEY=VALUE, such as retention.ms=3600000"))
+    pairs = parse_pairs(settings, hint, "KEY=VALUE, such as retention.ms=3600000")
+    found = {key: value.strip() for key, value in pairs}
     for key, value in found.items():
         if listed := re.fullmatch(r"\[([\w ,]*)\]", value):  # as Kafka's scripts take a list
             found[key] = listed[1]
@@ -325,10 +326,7 @@ def parse_pairs(pairs: Iterable[str], hint: str, form: str = "NAME=VALUE") -> li
     Raises:
         click.BadParameter: one does not have this ``form``.
     """
-    found: list[tuple[str, str]] = []
-    for pair in pairs:
-        name, equals, value = pair.partition("=")
-        if not name or not equals:
-            raise click.BadParameter(f"{without_secrets(pair)!r} is not {form}", param_hint=hint)
-        found.append((name, value))
-    return found
+    try:
+        return [split_pair(pair, form) for pair in pairs]
+    except ValueError as error:
+        raise click.BadParameter(str(error), param_hint=hint) from None
