@@ -24,7 +24,6 @@ from pegel_broker.config.node_config import ListenerConfig, NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.handlers import registry
 from pegel_broker.local_cluster.layout import secrets_in
-from pegel_broker.node.controller_part import ControllerPart
 from pegel_controller.metadata import decode_records, encode_snapshot
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.rpc import messages as m
@@ -115,7 +114,7 @@ async def test_no_secret_is_revealed(
             for shown in (
                 node.node.config,
                 broker.image,
-                node.node.part(ControllerPart)._secrets,
+                controller._server._secrets,
                 credentials,
                 m.MetadataFetchResponse(entries=entries, snapshot=data),
                 [Entry(e.index, e.term, EntryKind.COMMAND, e.data) for e in entries],

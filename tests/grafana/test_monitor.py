@@ -31,6 +31,7 @@ from grafana.programs import ROOT
 from pegel.runtime.free_ports import Ports
 from pegel_broker.local_cluster.layout import PASSWORD_FILE, Layout, NodeLayout
 from pegel_deploy.monitor import command, configuration, grafana_settings, programs, stack
+from pegel_deploy.monitor.logins import PageLogin
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
 from tests.grafana.theatre import QUICK_MARKS
 
@@ -217,7 +218,9 @@ def test_a_mistake_is_reported_with_what_to_do(monkeypatch, arguments, advice):
 @pytest.mark.prometheus
 @pytest.mark.parametrize("alertmanager", ["127.0.0.1:4", None])
 def test_promtool_accepts_the_configuration(tmp_path: Path, alertmanager: str | None) -> None:
-    targets = configuration.Targets(["[::1]:1"], alertmanager=alertmanager, login=('a"b', "c"))
+    targets = configuration.Targets(
+        ["[::1]:1"], alertmanager=alertmanager, login=PageLogin('a"b', "c")
+    )
     configuration.write(tmp_path, configuration.program_files(targets))
     done = subprocess.run(
         [tool("promtool"), "check", "config", str(tmp_path / configuration.PROMETHEUS_FILE)],
@@ -278,7 +281,7 @@ def test_the_log_of_a_program_that_failed_is_still_there_after_ctrl_c(tmp_path, 
     monkeypatch.setattr(programs, "find", {"grafana": shutil.which("false")}.get)
     monkeypatch.setattr(stack.Stack, "_start_prometheus", lambda *_: ("", ""))
     monkeypatch.setattr(Processes, "watch", press_ctrl_c)
-    targets = configuration.Targets([], login=("admin", "secret"))
+    targets = configuration.Targets([], login=PageLogin("admin", "secret"))
     command._run(stack.Cluster(targets, None), {"grafana": 0})
     left = {path.name for path in tmp_path.glob("pegel-monitor-*/*")}
     assert left == {"grafana.ini", "grafana.log"}

@@ -41,11 +41,11 @@ ALL_MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN")
 # The prefix for configs of the controller listener, whatever its name is.
 CONTROLLER_PREFIX = "controller"
 KEYS_URL = "sasl.oauthbearer.jwks.endpoint.url"
-LOOPBACK_HOSTS = frozenset({"127.0.0.1", "localhost", "::1"})
+WAYS_KEY, TOKENS_KEY = "http.authentication", "http.tokens.file"
 
 
 class NodeConfigError(ValueError):
-    """The configuration is invalid; one line per problem says what to change."""
+    """The configuration is invalid; each problem says what to change."""
 
     def __init__(self, *problems: str) -> None:
         super().__init__("\n".join(problems))
@@ -95,6 +95,8 @@ class NodeConfig:
     encrypts_clients: bool = False
     encrypts_controllers: bool = False
     encrypts_pages: bool = False
+    # Whether the controller listener is declared with SASL, which only a node secret can replace.
+    controllers_use_sasl: bool = False
     # The name of the listener at ``listen``, and additional listeners, which are only for clients.
     listener_name: str = ""
     further: tuple[ListenerConfig, ...] = ()
@@ -143,6 +145,9 @@ class NodeConfig:
     def _listener_problems(self) -> Iterator[str]:
         names = [each.name for each in self.listeners]
         known = {CONTROLLER_PREFIX, *map(str.lower, names)}
+        for each in self.further:
+            if each.protocol.startswith("SASL_") and not self.mechanisms_at(each.name):
+                yield without_mechanisms(each.name)
         for listener, setting in listeners_in(self.settings).items():
             if listener not in known:
                 yield f"{setting}: there is no listener {listener.upper()}, only {', '.join(names)}"
@@ -158,9 +163,8 @@ class NodeConfig:
                 "TLS needs a certificate: set ssl.keystore.location to a file with the "
                 "certificate and its key (PEM)"
             )
-        trusts = ("ssl.truststore.location", "ssl.truststore.certificates")
         if "certificate" in self.settings.get("http.authentication", "") and not (
-            self.has_certificate and any(self.settings.get(key) for key in trusts)
+            self.has_certificate and self.has_trust_store_at("")
         ):
             yield (
                 "http.authentication=certificate needs encrypted pages: set "
@@ -182,6 +186,19 @@ class NodeConfig:
         """Whether a certificate is configured; ``listener`` "": for those without their own."""
         shown = ("ssl.keystore.location", "ssl.keystore.certificate.chain")
         return any(self.value_at_start(key, listener) for key in shown)
+
+    def has_trust_store_at(self, listener: str) -> bool:
+        trusts = ("ssl.truststore.location", "ssl.truststore.certificates")
+        return any(_value(self.settings, key, listener) for key in trusts)
+
+    def client_auth_at(self, listener: str) -> str:
+        """The ``ssl.client.auth`` with which a listener starts."""
+        return str(_value(self.settings, "ssl.client.auth", listener))
+
+    @property
+    def controller_address(self) -> tuple[str, int]:
+        """Where this node's controller listens."""
+        return self.controller_listen or self.controllers[self.node_id]
 
     @property
     def has_certificate(self) -> bool:
@@ -228,9 +245,49 @@ class NodeConfig:
     def tells_users_apart(self) -> bool:
         """Whether clients authenticate anywhere, by SASL or certificate; brokers must, then."""
         return self.asks_for_users or any(
-            each.encrypted and _value(self.settings, "ssl.client.auth", each.name) != "none"
+            each.encrypted and self.client_auth_at(each.name) != "none" for each in self.listeners
+        )
+
+    def needs_login(self, listener: ListenerConfig) -> bool:
+        """Whether this listener refuses clients that neither use SASL nor have a certificate."""
+        by_certificate = listener.encrypted and self.client_auth_at(listener.name) == "required"
+        return by_certificate or listener.protocol.startswith("SASL_")
+
+    @property
+    def requires_login(self) -> bool:
+        """Whether clients have to log in, at some listener or to get rights. Others must, then."""
+        has_acls = bool(self.settings.get("authorizer.class.name")) and self.tells_users_apart
+        return has_acls or any(map(self.needs_login, self.listeners))
+
+    @property
+    def page_logins(self) -> tuple[str, ...]:
+        """How visitors of the HTTP pages log in; empty if they need not.
+
+        By default they have to if clients do, in each way that the other settings make possible.
+        """
+        chosen = self.value_at_start(WAYS_KEY)
+        assert isinstance(chosen, list)
+        if chosen:
+            return tuple(way for way in chosen if way != "none")
+        has_tokens = bool(self.value_at_start(TOKENS_KEY))
+        if not (self.requires_login or has_tokens):
+            return ()
+        # The pages have no settings of their own, so they cannot trust what one listener does.
+        has_issuer = all(map(self.value_at_start, (KEYS_URL, "sasl.oauthbearer.expected.issuer")))
+        asks_for_certificates = any(
+            each.protocol == "SSL"
+            and self.client_auth_at(each.name) != "none"
+            and not any(
+                key.startswith(own_name(each.name, "ssl.truststore.")) for key in self.settings
+            )
             for each in self.listeners
         )
+        possible = {
+            "basic": True,
+            "bearer": has_tokens or (has_issuer and bool(self._listeners_with_tokens)),
+            "certificate": asks_for_certificates and self.has_certificate_at(""),
+        }
+        return tuple(way for way, is_possible in possible.items() if is_possible)
 
     def value_at_start(self, name: str, listener: str = "") -> Value:
         """The value with which this node was started; ``listener`` may have its own.
@@ -256,17 +313,18 @@ class NodeConfig:
 
         "" stands for the HTTP pages, and for ``listen`` if it has no name of its own.
         """
+        at_pages = "bearer" in self.page_logins and self.value_at_start(KEYS_URL)
+        return (*self._listeners_with_tokens, *([""] if at_pages else []))
+
+    @property
+    def _listeners_with_tokens(self) -> list[str]:
         found = [self.listener_name] if "OAUTHBEARER" in self.mechanisms else []
         found += [
             each.name
             for each in self.further
             if each.protocol.startswith("SASL_") and "OAUTHBEARER" in self.mechanisms_at(each.name)
         ]
-        ways = self.value_at_start("http.authentication")
-        assert isinstance(ways, list)
-        if "bearer" in ways and self.value_at_start(KEYS_URL):
-            found.append("")
-        return tuple(found)
+        return found
 
     @property
     def topics(self) -> Mapping[str, CreatableTopic]:
@@ -314,6 +372,13 @@ class NodeConfig:
         if self.further:
             own["inter.broker.listener.name"] = listeners[0].name
         return {**self.settings, **own}
+
+
+def without_mechanisms(listener: str) -> str:
+    return (
+        f"the listener {listener} is for SASL, but its sasl.enabled.mechanisms is empty, so "
+        "nobody would have to log in: name a mechanism, such as SCRAM-SHA-512"
+    )
 
 
 def _declared(key: str) -> ConfigKey:
@@ -401,7 +466,9 @@ def _authentication_problems(settings: Mapping[str, str]) -> Iterator[str]:
             "http.authentication=bearer needs tokens to accept: set http.tokens.file to a file "
             f"with lines name:token, or set {KEYS_URL}"
         )
-    if listed and "bearer" not in ways:
+    if "none" in ways and len(ways) > 1:
+        yield "http.authentication=none lets everybody in, so it cannot be combined with other ways"
+    elif listed and ways and "bearer" not in ways:
         yield "http.tokens.file is set, but http.authentication does not include bearer: add it"
 
 

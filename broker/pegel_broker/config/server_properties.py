@@ -26,6 +26,7 @@ from pegel_broker.config.node_config import (
     parse_controllers,
     setting_problems,
     split_protocol,
+    without_mechanisms,
 )
 from pegel_broker.config.synonyms import outranked
 from pegel_controller.config.kinds import INT_MAX, ConfigType, read
@@ -101,7 +102,7 @@ class _Reader:
         if controller is None and own is not None and is_everywhere(own.address[0]):
             controller = own.address
         if not self._problems:
-            return NodeConfig(
+            config = NodeConfig(
                 node_id=node_id,
                 data_dir=os.path.abspath(data_dir),
                 controllers=controllers,
@@ -114,7 +115,8 @@ class _Reader:
                 controller_listen=controller,
                 settings=settings,
                 encrypts_clients=listener.protocol in ENCRYPTED_PROTOCOLS,
-                encrypts_controllers=self._encrypts_controllers(),
+                encrypts_controllers=self._controller_protocol() in ENCRYPTED_PROTOCOLS,
+                controllers_use_sasl=self._controller_protocol().startswith("SASL_"),
                 encrypts_pages=pages.startswith("https://"),
                 listener_name=listener.name,
                 further=tuple(
@@ -124,6 +126,9 @@ class _Reader:
                 logs_in=listener.protocol.startswith("SASL_") if further else None,
                 outranked=outranked(values),
             )
+            if listener.protocol.startswith("SASL_") and not config.mechanisms:
+                raise NodeConfigError(without_mechanisms(listener.name))
+            return config
         raise NodeConfigError(*self._problems, *setting_problems(settings))
 
     def _note(self, problem: str | NodeConfigError) -> None:
@@ -223,10 +228,10 @@ class _Reader:
             protocols[name.strip()] = protocol.strip()
         return protocols
 
-    def _encrypts_controllers(self) -> bool:
-        """By the protocol of the first name, which a node uses to connect to controllers."""
+    def _controller_protocol(self) -> str:
+        """The protocol of the first name, which a node uses to connect to controllers."""
         name = next(iter(self._controller_names()), CONTROLLER_LISTENER)
-        return self._protocols().get(name) in ENCRYPTED_PROTOCOLS
+        return self._protocols().get(name, OPEN_PROTOCOL)
 
     def _parse_listeners(self, key: str, host: str, port: int) -> list[_Listener]:
         """``host`` and ``port``: for entries that have none."""

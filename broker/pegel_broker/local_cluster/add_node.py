@@ -25,6 +25,7 @@ from pegel_broker.local_cluster.layout import (
     Layout,
     load,
     load_current,
+    make_token,
     secrets_in,
     settings_before,
     write_durably,
@@ -122,6 +123,7 @@ def add(
     try:
         home.mkdir(exist_ok=True)
         certify(directory, node_id, layout.advertised)
+        make_token(directory, config.settings)
         secret = secrets_in(properties_file.parse(text))
         write_durably(home / "server.properties", text, mode=0o600 if secret else 0o644)
         # Until the node holds the lock itself, this shows others that it is being started.

@@ -25,6 +25,8 @@ from pegel_broker.membership.local_nodes import joined_controllers, removed_brok
 
 FIRST_PORT, LAST_PORT = 9092, 65_535
 _REMOTE_OFFSET = 10_000
+REMOTE = "REMOTE"  # the listener of --advertise
+EVERYWHERE = "0.0.0.0"
 # Default ports that Debian's monitoring packages take as soon as they are installed.
 _MONITORING_PORTS = {9093: "Alertmanager", 9094: "Alertmanager", 9100: "Prometheus' node exporter"}
 FILE = "cluster.json"
@@ -33,6 +35,9 @@ USERS_FILE = "users"
 PASSWORD_FILE = "admin.password"
 SECRET_FILE = "node.secret"  # with which the nodes authenticate to each other
 ADMIN = "admin"
+# For the HTTP pages of a cluster with logins: what Prometheus sends, and the list for the nodes.
+TOKEN_FILE, TOKENS_FILE = "prometheus.token", "tokens"
+PROMETHEUS = "prometheus"
 # If it exists, everything except the HTTP pages uses TLS; it signs the certificates of the nodes.
 AUTHORITY_FILE = "authority.pem"
 CERTIFICATE_FILE = "certificate.pem"
@@ -99,8 +104,10 @@ class Layout:
     # before, they would vote from the next start on, and two nodes without any data could form a
     # majority with a third.
     joining: list[int] = field(default_factory=list)
-    # The --advertise of the last start, if any, and each broker's port for other hosts.
+    # The --advertise of the last start, if any; where brokers listen for other hosts, and the
+    # port of each.
     advertised: str = ""
+    remote_host: str = EVERYWHERE
     remote_ports: dict[int, int] = field(default_factory=dict)
 
     @property
@@ -153,6 +160,7 @@ class Layout:
             "removed": self.removed,
             "joining": self.joining,
             "advertised": self.advertised,
+            "remote_host": self.remote_host,
             "remote_ports": self.remote_ports,
         }
         write_durably(directory / FILE, json.dumps(document, indent=1))
@@ -203,11 +211,11 @@ class Layout:
         ``joins``: a controller that must not vote until the others know it.
         """
         from pegel.runtime.parsing import properties_file
-        from pegel_broker.config.node_config import PROTOCOLS
+        from pegel_broker.config.node_config import ALL_MECHANISMS, PROTOCOLS, TOKENS_KEY
         from pegel_broker.node.server_command import key_and_value
         from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 
-        place = self.nodes[node_id]
+        place, given = self.nodes[node_id], dict(map(key_and_value, settings))
         found = {
             "node.id": str(node_id),
             "process.roles": place.roles,
@@ -231,33 +239,38 @@ class Layout:
             found[_PROTOCOL_MAP] = "CONTROLLER:SSL"
         if (directory / SECRET_FILE).exists():
             found["node.secret.file"] = str(directory / SECRET_FILE)
+        with_login = (directory / USERS_FILE).exists()
+        if with_login and self.rights:
+            found["authorizer.class.name"] = STANDARD_AUTHORIZER
+            found["super.users"] = f"User:{ADMIN}"
+        if with_login and not place.is_broker:  # so that its pages follow the brokers' rules
+            found["sasl.enabled.mechanisms"] = ",".join(ALL_MECHANISMS)
         if place.is_broker:
-            with_login = (directory / USERS_FILE).exists()
-            protocol = PROTOCOLS[2 * with_tls + with_login]
+            with_sasl = with_login or bool(given.get("sasl.enabled.mechanisms"))
+            protocol = PROTOCOLS[2 * with_tls + with_sasl]
             found["listeners"] = f"{protocol}://{HOST}:{place.client}"
             if node_id in self.remote_ports:
                 found |= self._remote_listener(self.remote_ports[node_id], protocol, found)
             if with_login:
                 found["sasl.bootstrap.users.file"] = str(directory / USERS_FILE)
-            if with_login and self.rights:
-                found["authorizer.class.name"] = STANDARD_AUTHORIZER
-                found["super.users"] = f"User:{ADMIN}"
         if joins:
             found["controller.listener"] = f"{HOST}:{place.controller}"
-        found |= dict(map(key_and_value, settings))
+        found |= given
         if MIN_ISR not in found:
             found.setdefault(IN_SYNC, "2")
+        if _needs_token(found):
+            found[TOKENS_KEY] = str(directory / TOKENS_FILE)
         return properties_file.write(found)
 
     def _remote_listener(
         self, port: int, protocol: str, local: Mapping[str, str]
     ) -> dict[str, str]:
         """The settings that add a listener for other hosts, which is secured like the local one."""
-        protocols = filter(None, [local.get(_PROTOCOL_MAP), f"REMOTE:{protocol}"])
+        protocols = filter(None, [local.get(_PROTOCOL_MAP), f"{REMOTE}:{protocol}"])
         address = write_address(self.advertised, port)
         return {
-            "listeners": f"{local['listeners']},REMOTE://0.0.0.0:{port}",
-            "advertised.listeners": f"{local['listeners']},REMOTE://{address}",
+            "listeners": f"{local['listeners']},{REMOTE}://{write_address(self.remote_host, port)}",
+            "advertised.listeners": f"{local['listeners']},{REMOTE}://{address}",
             "inter.broker.listener.name": protocol,
             _PROTOCOL_MAP: ",".join(protocols),
         }
@@ -303,6 +316,28 @@ def require_login(directory: Path) -> None:
     write_durably(directory / USERS_FILE, f"{ADMIN}:{password}\n", mode=0o600)
 
 
+def _needs_token(settings: Mapping[str, str]) -> bool:
+    """Whether a node's HTTP pages need a login, and its settings leave the way of it to us."""
+    from pegel_broker.config.node_config import TOKENS_KEY, WAYS_KEY, NodeConfigError
+    from pegel_broker.config.server_properties import node_config
+
+    if WAYS_KEY in settings or TOKENS_KEY in settings:
+        return False
+    try:
+        return node_config(settings).requires_login
+    except NodeConfigError:  # it is reported when the node's file is checked
+        return False
+
+
+def make_token(directory: Path, settings: Mapping[str, str]) -> None:
+    """Create the token for Prometheus, if a node's settings name our list, and that is missing."""
+    listed = directory / TOKENS_FILE
+    if settings.get("http.tokens.file") == str(listed) and not listed.exists():
+        token = secrets.token_urlsafe(24)
+        write_durably(directory / TOKEN_FILE, token, mode=0o600)
+        write_durably(listed, f"{PROMETHEUS}:{token}\n", mode=0o600)
+
+
 def write_durably(path: Path, text: str, *, mode: int = 0o644) -> None:
     """Replace a file so that, after a power failure, it has either the old or the new text.
 
@@ -346,6 +381,7 @@ def load(directory: Path) -> Layout | None:
             removed=[int(i) for i in saved.get("removed", [])],
             joining=[int(i) for i in saved.get("joining", [])],
             advertised=str(saved.get("advertised", "")),
+            remote_host=str(saved.get("remote_host", EVERYWHERE)),
             remote_ports={int(i): int(port) for i, port in saved.get("remote_ports", {}).items()},
         )
     except (ValueError, KeyError, TypeError, AttributeError):

@@ -14,6 +14,7 @@ from pegel_broker.local_cluster.layout import (
     AUTHORITY_FILE,
     FIRST_PORT,
     PASSWORD_FILE,
+    TOKEN_FILE,
     USERS_FILE,
     Layout,
 )
@@ -75,7 +76,10 @@ def lines(
         file = shlex.quote(str(password))
         found.append(f"log in: export PEGEL_USER={ADMIN} PEGEL_PASSWORD_FILE={file}")
     metrics = (f"http{'s' * encrypts}://{node['http']}/metrics" for node in nodes)
-    found.append(f"metrics: {' '.join(metrics)}")
+    token = f" (bearer token in {directory / TOKEN_FILE})" * (
+        logs_in and (directory / TOKEN_FILE).exists()
+    )
+    found.append(f"metrics: {' '.join(metrics)}{token}")
     return found
 
 

@@ -7,12 +7,18 @@ name need not be one that this machine can resolve.
 from __future__ import annotations
 
 import re
+import socket
 from collections.abc import Mapping
 from ipaddress import ip_address
+from typing import TYPE_CHECKING
 
 import click
 
-from pegel_broker.local_cluster.layout import Layout
+from pegel.runtime.parsing.addresses import is_loopback
+from pegel_broker.local_cluster.layout import EVERYWHERE, REMOTE, Layout
+
+if TYPE_CHECKING:
+    from pegel_broker.config.node_config import NodeConfig
 
 _HOST_NAME = re.compile(r"(?![\d.]+$)[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?")
 _ADDRESS_SETTINGS = ("listeners", "advertised.listeners")
@@ -33,6 +39,50 @@ def advertised_host(_context: click.Context, _option: click.Parameter, text: str
             "this machine, without a port"
         )
     return host
+
+
+def listening_host(advertised: str) -> str:
+    """The address of this machine that ``advertised`` stands for, or else all addresses.
+
+    A name that resolves to loopback here, as a machine's own name often does, means another
+    address to other hosts.
+    """
+    if is_loopback(advertised):
+        return advertised
+    try:
+        found = socket.getaddrinfo(advertised, 0, type=socket.SOCK_STREAM)
+    except (OSError, UnicodeError):
+        return EVERYWHERE
+    for family, _, _, _, address in sorted(found, key=lambda one: one[0] != socket.AF_INET):
+        host = str(address[0])
+        if not is_loopback(host) and _can_bind(family, host):
+            return host
+    return EVERYWHERE
+
+
+def _can_bind(family: socket.AddressFamily, host: str) -> bool:
+    try:
+        with socket.socket(family) as probe:
+            probe.bind((host, 0))
+    except OSError:
+        return False
+    return True
+
+
+def check_remote_login(layout: Layout, config: NodeConfig) -> None:
+    """Refuse a listener on all networks that needs no login, unless the user has asked for one."""
+    from pegel_broker.config.logins import is_open_on_request, open_setting
+
+    for listener in config.further:
+        if listener.name != REMOTE or listener.address[0] != EVERYWHERE:
+            continue
+        if not config.needs_login(listener) and not is_open_on_request(config, listener):
+            raise click.UsageError(
+                f"{layout.advertised} is not an address of this machine, so the brokers have to "
+                "listen on all of its networks, and that needs a login: start a new cluster with "
+                "--sasl, or give --advertise one of this machine's addresses. To let everybody on "
+                f"all networks in, add --set {open_setting(listener)}="
+            )
 
 
 def check_own_listeners(layout: Layout, settings: Mapping[str, str]) -> None:

@@ -24,6 +24,7 @@ from pegel_broker.local_cluster.layout import (
     REPLICAS,
     USERS_FILE,
     Layout,
+    make_token,
     plan,
     require_login,
     secrets_in,
@@ -31,7 +32,12 @@ from pegel_broker.local_cluster.layout import (
     write_durably,
 )
 from pegel_broker.local_cluster.lost_voters import require_majority
-from pegel_broker.local_cluster.remote_access import advertised_host, check_own_listeners
+from pegel_broker.local_cluster.remote_access import (
+    advertised_host,
+    check_own_listeners,
+    check_remote_login,
+    listening_host,
+)
 from pegel_broker.local_cluster.supervisor import Supervisor
 from pegel_broker.node.server_command import (
     declaring,
@@ -49,8 +55,8 @@ if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig
 
 _OPEN_TO_ALL = (
-    "there is no authentication, so anyone who can reach this machine can read, write and delete "
-    "everything; to require a password, start a new cluster with --sasl"
+    "there is no authentication, so anyone who can reach the advertised ports can read, write and "
+    "delete everything; to require a password, start a new cluster with --sasl"
 )
 _LOCAL_AGAIN = "the last start had --advertise, but this time only this machine can connect"
 
@@ -98,8 +104,9 @@ _LOCAL_AGAIN = "the last start had --advertise, but this time only this machine 
     metavar="HOST",
     callback=advertised_host,
     help="Also accept clients from other hosts and containers, which reach this machine as HOST. "
-    "Each broker gets a second port for them, by default from 19092. Add --sasl unless you trust "
-    "the whole network. [default: only this machine can connect]",
+    "Each broker gets a second port for them, by default from 19092. If HOST is an address of "
+    "this machine, the port is only there; otherwise it is on all networks, which needs --sasl. "
+    "[default: only this machine can connect]",
 )
 @click.option(
     "--racks",
@@ -233,9 +240,9 @@ def up(
                 click.echo(f"pegel up: {_LOCAL_AGAIN}", err=True)
             before = {key: value for key, value in before.items() if "listener" not in key}
             layout.advertise(advertise, ports)
+            if advertise:
+                layout.remote_host = listening_host(advertise)
         check_own_listeners(layout, dict(map(key_and_value, settings)))
-        if changes_access:
-            layout.save(directory)
         if before.get(REPLICAS, str(layout.replicas)) != str(layout.replicas):
             settings = (f"{REPLICAS}={before[REPLICAS]}", *settings)  # it was set by the user
         require_majority(directory, layout)
@@ -249,6 +256,8 @@ def up(
             certify(directory, node_id, layout.advertised)
             found = properties_file.parse(text)
             configs[node_id] = checked_config(found)  # a typo must not replace a kept setting
+            check_remote_login(layout, configs[node_id])
+            make_token(directory, found)
             write_durably(
                 directory / f"node-{node_id}" / "server.properties",
                 text,
@@ -257,7 +266,7 @@ def up(
             if node_id == min(layout.nodes):
                 _check_replicas(configs[node_id], layout)
                 _tell_dropped(before, found)
-        if layout.replicas != layout.usual_replicas:
+        if changes_access or layout.replicas != layout.usual_replicas:
             layout.replicas = layout.usual_replicas
             layout.save(directory)
     except (NodeConfigError, click.ClickException, OSError) as error:
@@ -267,7 +276,7 @@ def up(
         raise (
             click.UsageError(str(error)) if isinstance(error, NodeConfigError) else error
         ) from None
-    if advertise and not (directory / USERS_FILE).exists():
+    if advertise and not any(config.requires_login for config in configs.values()):
         click.echo(f"pegel up: warning: {_OPEN_TO_ALL}", err=True)
     _tell_unused_resets(directory, configs)
     cluster = Supervisor(directory, claimed, ports, log_level, log_format, registry=own_registry)

@@ -15,9 +15,9 @@ from functools import cached_property, partial
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.log_events import Event
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.parsing.addresses import is_loopback, write_address
 from pegel.runtime.ticks import TICK
-from pegel_broker.config.node_config import LOOPBACK_HOSTS, ListenerConfig, NodeConfigError
+from pegel_broker.config.node_config import ListenerConfig, NodeConfigError
 from pegel_broker.coordinator.feature_levels import supported_features
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
@@ -302,7 +302,7 @@ class BrokerPart:
             world, issuers = self._world_at(listener), self._context.issuers
             endpoint = new_endpoint(self._config, listener, world, self.broker, issuers)
             listen = partial(self.listener.open, endpoint)
-        if listener.address[0] not in LOOPBACK_HOSTS:
+        if not is_loopback(listener.address[0]):
             self._warn_if_unsafe(listener)
         with binding(listener.address):
             return await listen(*listener.address)

@@ -41,7 +41,9 @@ class NodeContext:
         self.addons = addons
         self.value_now = value_now
         self.controller_extension = next((a.controller for a in addons if a.controller), None)
-        self.tls = NodeTls(world.disk.read_small, value_now)
+        self.tls = NodeTls(
+            world.disk.read_small, value_now, asks_visitors="certificate" in config.page_logins
+        )
         self.networks = NodeNetworks(world, self.tls)
         self.process_stats = ProcessStats(world)
         self.issuers = Issuers(config, world)

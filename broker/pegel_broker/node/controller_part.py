@@ -6,8 +6,9 @@ import logging
 from collections.abc import Callable
 
 from pegel.runtime.log_events import Event
-from pegel.runtime.parsing.addresses import write_address
-from pegel_broker.config.node_config import LOOPBACK_HOSTS, NodeConfig
+from pegel.runtime.parsing.addresses import is_loopback, write_address
+from pegel_broker.config.logins import SECRET_FILE, authenticates_nodes, is_exposed_unnoticed
+from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.node.context import NodeContext
 from pegel_broker.node.data_directory import DataDirectory
 from pegel_broker.node.errors import NodeError
@@ -35,7 +36,6 @@ class ControllerPart:
     ) -> None:
         self._context = context
         self._directory = directory
-        self._secrets = secrets
         config = context.config
         self.controller = ControllerNode(
             context.networks.between_controllers(encrypted=config.encrypts_controllers),
@@ -52,6 +52,7 @@ class ControllerPart:
             on_fatal=self.on_metadata_log_failed,
             strangers_max=context.files.strangers,
             secrets=secrets,
+            refusal_of=self._refusal_of,
             may_form=not directory.has_joined,
             log_id=directory.log_id,
             extension=context.controller_extension,
@@ -67,11 +68,12 @@ class ControllerPart:
             NodeError: the address is in use, or the metadata log is lost.
             RaftError: the metadata log cannot be opened.
         """
-        address = self.controller.controllers[self._context.config.node_id]
-        if address[0] not in LOOPBACK_HOSTS and not self._authenticates_nodes():
+        config = self._context.config
+        address, listens = self.controller.controllers[config.node_id], config.controller_address
+        if not is_loopback(listens[0]) and not authenticates_nodes(config):
             _log.warning(
                 "the controller listens on %s %s; let only the other nodes reach it",
-                write_address(*address),
+                write_address(*listens),
                 OPEN_TO_ALL,
             )
         with binding(address):
@@ -90,12 +92,12 @@ class ControllerPart:
     async def close(self) -> None:
         await self.controller.close()
 
-    def _authenticates_nodes(self) -> bool:
-        config = self._context.config
-        return (self._secrets is not None and self._secrets.required) or (
-            config.encrypts_controllers
-            and config.value_at_start("listener.name.controller.ssl.client.auth") == "required"
-        )
+    def _refusal_of(self, host: str) -> str:
+        # Brokers create this secret only if they authenticate their clients.
+        has_logins = bool(self.controller.image.inter_broker_secret)
+        if has_logins and not is_loopback(host) and is_exposed_unnoticed(self._context.config):
+            return f"this cluster has logins, so nodes on other hosts need a {SECRET_FILE}"
+        return ""
 
     def _on_lost_log(self) -> None:
         """The metadata log is gone. This controller must not start an empty one.

@@ -7,8 +7,7 @@ from collections.abc import Callable, Iterable
 
 from pegel.metrics.http import HttpServer
 from pegel.metrics.listener import ListenerCounters
-from pegel.runtime.parsing.addresses import write_address
-from pegel_broker.config.node_config import LOOPBACK_HOSTS
+from pegel.runtime.parsing.addresses import is_loopback, write_address
 from pegel_broker.extension.addon import AddOnSite, SiteContext
 from pegel_broker.monitoring.http.access import open_to_all
 from pegel_broker.monitoring.http.authenticator import new_authenticator
@@ -58,14 +57,14 @@ class HttpPart:
 
     async def start(self, address: Address) -> Address:
         """Listen, and return the bound address. Raises NodeError."""
-        if address[0] not in LOOPBACK_HOSTS:
+        if not is_loopback(address[0]):
             self._warn_if_unsafe(address)
         with binding(address):
             return await self._server.start(*address)
 
     def _warn_if_unsafe(self, address: Address) -> None:
         config = self._context.config
-        if not config.value_at_start("http.authentication"):
+        if not config.page_logins:
             _log.warning(
                 "HTTP pages on %s without authentication: %s",
                 write_address(*address),

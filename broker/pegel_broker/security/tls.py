@@ -12,6 +12,7 @@ from enum import Enum
 from functools import lru_cache
 from math import inf
 from typing import TypeVar
+from weakref import WeakKeyDictionary
 
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime import Network, World
@@ -23,13 +24,15 @@ from pegel.runtime.certificates import (
     present,
     trust,
 )
-from pegel.runtime.encryption import NODE_PROTOCOL, EncryptedNetwork
+from pegel.runtime.encryption import NODE_PROTOCOL, EncryptedNetwork, EncryptedTransport
 from pegel.runtime.handshakes import Cause, HandshakeError
 from pegel.runtime.network import Listener
 from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.plurals import counted
 from pegel.runtime.threads import in_thread
-from pegel.security.keystores import read_store
-from pegel.security.tls import ReloadingValue, connecting_context
+from pegel.security.keystores import read_store, remaining_trust
+from pegel.security.revocation import load_settled
+from pegel.security.tls import connecting_context
 from pegel.security.x509 import Certificate, first_to_expire, read_der
 from pegel_broker.config.node_config import CONTROLLER_PREFIX
 from pegel_controller.config import Value
@@ -44,6 +47,7 @@ REFRESH_INTERVAL = 5.0
 COMPLAINT_INTERVAL = 10.0
 
 KEYSTORE, TRUSTSTORE = "ssl.keystore.location", "ssl.truststore.location"
+_INLINE_TRUST = "ssl.truststore.certificates"
 _PASSWORDS = {KEYSTORE: "ssl.keystore.password", TRUSTSTORE: "ssl.truststore.password"}
 _VERSIONS = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_3}
 _CLIENT_AUTH = {
@@ -65,12 +69,15 @@ _ADVICE = {
 
 @dataclass(frozen=True, slots=True)
 class _TlsMaterial:
-    """What the contexts are made from; certificates and keys in PEM, "" if there are none."""
+    """What the contexts are made from; certificates and keys in PEM, "" if there are none.
+
+    ``trusted`` is None without a trust store, and "" if the trust store has become empty.
+    """
 
     chain: str
     key: str = field(repr=False)
     key_password: str = field(repr=False)
-    trusted: str
+    trusted: str | None
     client_auth: str
     node_auth: str
     page_auth: str
@@ -93,15 +100,26 @@ class TlsContexts:
     connecting: ssl.SSLContext
     own: Certificate | None
     expiring: Certificate | None
+    has_trust_store: bool
 
 
 class ListenerTls:
-    """The TLS contexts of a listener; ``value_now`` returns the current value of a config."""
+    """The TLS contexts of a listener; ``value_now`` returns the current value of a config.
 
-    def __init__(self, read: Callable[[str], bytes], value_now: Callable[[str], Value]) -> None:
-        self._read, self._value_now = read, value_now
-        self._kept: ReloadingValue[_TlsMaterial, TlsContexts] | None = None
+    ``asks_visitors``: whether visitors of the HTTP pages may log in with a certificate.
+    """
+
+    def __init__(
+        self,
+        read: Callable[[str], bytes],
+        value_now: Callable[[str], Value],
+        *,
+        asks_visitors: bool = False,
+    ) -> None:
+        self._read, self._value_now, self._asks_visitors = read, value_now, asks_visitors
+        self._kept: tuple[_TlsMaterial, TlsContexts] | None = None
         self._said = ""  # the last logged problem
+        self._connections: WeakKeyDictionary[EncryptedTransport, None] = WeakKeyDictionary()
 
     @property
     def contexts(self) -> TlsContexts:
@@ -111,26 +129,65 @@ class ListenerTls:
             PemError: a configured file or value cannot be used.
         """
         if self._kept is None:
-            self._kept = ReloadingValue(self._look, _make)
-        return self._kept.made
+            self._kept = self._load()
+        return self._kept[1]
 
     @property
     def own(self) -> Certificate | None:
         """The certificate in use, once a connection has needed one."""
-        return None if self._kept is None else self._kept.made.own
+        return None if self._kept is None else self._kept[1].own
+
+    def on_opened(self, connection: EncryptedTransport) -> None:
+        self._connections[connection] = None
 
     async def refresh(self) -> None:
-        """Load changed certificates and configs, for new connections."""
+        """Load changed certificates and configs, and close connections whose CA was removed."""
         if self._kept is None:
             return
+        before, _ = self._kept
         try:
-            if await in_thread(self._kept.refresh):
-                _log.info("encrypting with %s", describe(self.own))
-            self._said = ""
-        except PemError as error:  # perhaps only partly written yet
+            self._kept, self._said = await load_settled(self._load), ""
+        except PemError as error:
             if self._said != str(error):
-                _log.warning("keeping the previous certificates: %s", error)
+                _log.warning(
+                    "keeping the previous certificates, except for CAs that the trust store no "
+                    "longer has: %s",
+                    error,
+                )
             self._said = str(error)
+            self._kept = await in_thread(self._with_remaining_trust, before)
+        now, _ = self._kept
+        if now != before:
+            _log.info("encrypting with %s", describe(self.own))
+        if now.trusted != before.trusted:
+            self._close_distrusted(before.trusted or "", now.trusted or "")
+
+    def _close_distrusted(self, before: str, now: str) -> None:
+        trusted = set(_in_der(now))
+        if trusted.issuperset(_in_der(before)):
+            return
+        distrusted = [each for each in self._connections if each.relies_on_other_than(trusted)]
+        _log.info("a CA is no longer trusted: closing %s", counted(len(distrusted), "connection"))
+        for connection in distrusted:
+            connection.abort()
+
+    def _load(self) -> tuple[_TlsMaterial, TlsContexts]:
+        """Raises PemError."""
+        given = self._look()
+        if given.trusted == "":
+            raise PemError(f"{TRUSTSTORE}: {self._value_now(TRUSTSTORE)} is empty")
+        if self._kept is not None and given == self._kept[0]:
+            return self._kept
+        return given, _make(given)
+
+    def _with_remaining_trust(self, given: _TlsMaterial) -> tuple[_TlsMaterial, TlsContexts]:
+        """Apply the trust store alone: a broken key store must not keep a removed CA trusted."""
+        path = str(self._value_now(TRUSTSTORE))
+        if path and not self._value_now(_INLINE_TRUST):
+            password = str(self._value_now(_PASSWORDS[TRUSTSTORE]))
+            if (trusted := remaining_trust(path, self._read, password)) is not None:
+                given = replace(given, trusted=trusted)
+        return given, _make(given)
 
     def _look(self) -> _TlsMaterial:
         def text(inline: str, location: str) -> str:
@@ -144,16 +201,15 @@ class ListenerTls:
             with _naming(location):
                 return given or read_store(str(self._value_now(location)), self._read, password)
 
+        has_trust_store = self._value_now(_INLINE_TRUST) or self._value_now(TRUSTSTORE)
         return _TlsMaterial(
             chain=text("ssl.keystore.certificate.chain", KEYSTORE),
             key=text("ssl.keystore.key", KEYSTORE),
             key_password=str(self._value_now("ssl.key.password")),
-            trusted=text("ssl.truststore.certificates", TRUSTSTORE),
+            trusted=text(_INLINE_TRUST, TRUSTSTORE) if has_trust_store else None,
             client_auth=str(self._value_now("ssl.client.auth")),
             node_auth=str(self._value_now("listener.name.controller.ssl.client.auth")),
-            page_auth=(
-                "requested" if "certificate" in self._texts("http.authentication") else "none"
-            ),
+            page_auth="requested" if self._asks_visitors else "none",
             versions=self._texts("ssl.enabled.protocols"),
             ciphers=self._texts("ssl.cipher.suites"),
             check_names=bool(self._value_now("ssl.endpoint.identification.algorithm")),
@@ -169,10 +225,14 @@ class NodeTls:
     """TLS for the listeners of a node, each of which can have its own certificates and configs."""
 
     def __init__(
-        self, read: Callable[[str], bytes], value_now: Callable[[str, str], Value]
+        self,
+        read: Callable[[str], bytes],
+        value_now: Callable[[str, str], Value],
+        *,
+        asks_visitors: bool = False,
     ) -> None:
-        """``value_now(name, listener)`` returns the current value of a config."""
-        self._read, self._value_now = read, value_now
+        """As for ``ListenerTls``, but ``value_now`` takes the name of a listener too."""
+        self._read, self._value_now, self._asks_visitors = read, value_now, asks_visitors
         self._made: dict[str, ListenerTls] = {}
 
     def at(self, listener: str) -> ListenerTls:
@@ -180,7 +240,9 @@ class NodeTls:
         found = self._made.get(listener)
         if found is None:
             found = self._made[listener] = ListenerTls(
-                self._read, lambda name: self._value_now(name, listener)
+                self._read,
+                lambda name: self._value_now(name, listener),
+                asks_visitors=self._asks_visitors,
             )
         return found
 
@@ -200,8 +262,11 @@ class NodeTls:
 @lru_cache(maxsize=8)  # listeners without their own configs share one
 def _make(given: _TlsMaterial) -> TlsContexts:
     """Raises PemError."""
-    with _naming(TRUSTSTORE):
-        connecting = connecting_context(given.trusted or None, check_names=given.check_names)
+    if given.trusted == "":
+        connecting = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # it trusts nobody
+    else:
+        with _naming(TRUSTSTORE):
+            connecting = connecting_context(given.trusted, check_names=given.check_names)
     connecting.set_alpn_protocols([NODE_PROTOCOL])
     accepting = _accepting(given, given.client_auth)
     accepting_nodes = _accepting(given, given.node_auth)
@@ -212,19 +277,29 @@ def _make(given: _TlsMaterial) -> TlsContexts:
             with _naming(KEYSTORE):
                 present(context, given.chain, given.key, given.key_password)
     own = expiring = None
-    if chain := [ssl.PEM_cert_to_DER_cert(one.strip()) for one in certificates_in(given.chain)]:
+    if chain := _in_der(given.chain):
         own = read_der(chain[0])
         expiring = first_to_expire(chain, connecting.get_ca_certs(binary_form=True))
-    return TlsContexts(accepting, accepting_nodes, accepting_anybody, connecting, own, expiring)
+    return TlsContexts(
+        accepting,
+        accepting_nodes,
+        accepting_anybody,
+        connecting,
+        own,
+        expiring,
+        has_trust_store=given.trusted is not None,
+    )
+
+
+def _in_der(text: str) -> list[bytes]:
+    return [ssl.PEM_cert_to_DER_cert(one.strip()) for one in certificates_in(text)]
 
 
 def _accepting(given: _TlsMaterial, clients: str) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.verify_mode = _CLIENT_AUTH[clients]
-    if given.trusted:
+    if given.trusted:  # never the system's CAs, from which anybody can get a certificate
         trust(context, given.trusted)
-    elif context.verify_mode is not ssl.CERT_NONE:
-        context.load_default_certs(ssl.Purpose.CLIENT_AUTH)
     return context
 
 
@@ -346,6 +421,7 @@ class NodeNetwork(EncryptedNetwork):
             to_connect=lambda: encryption.contexts.connecting,
             to_accept=lambda: accepting(encryption.contexts),
             on_refused=refuse,
+            on_opened=encryption.on_opened,
         )
         self._accepts, self._connects, self._complaints = accepts, connects, complaints
 
@@ -392,12 +468,14 @@ class NodeNetworks:
         """All controllers, and the brokers that connect to them, use the same setting."""
         encryption = self._encryptions.at(CONTROLLER_PREFIX)
         spoken = _spoken(encryption, encrypted)
-        return self._replaced(
-            encryption,
-            spoken,
-            lambda _host, _port: spoken,
-            accepting=lambda contexts: contexts.accepting_nodes,
-        )
+
+        def accepting(contexts: TlsContexts) -> ssl.SSLContext:
+            # While the port accepts plaintext too, a node without a trust store asks for no
+            # certificate: it could verify none.
+            asks = encrypted or contexts.has_trust_store
+            return contexts.accepting_nodes if asks else contexts.accepting_anybody
+
+        return self._replaced(encryption, spoken, lambda _host, _port: spoken, accepting=accepting)
 
     def of_pages(self, counters: ListenerCounters, *, encrypted: bool) -> World:
         encryption = self._encryptions.at("")

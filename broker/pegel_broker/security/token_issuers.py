@@ -7,9 +7,13 @@ from urllib.parse import unquote, urlsplit
 
 from pegel.runtime import World
 from pegel.runtime.web import fetch
+from pegel.security.revocation import GONE
 from pegel_broker.config.node_config import KEYS_URL, NodeConfig
 from pegel_broker.security.sasl.issuer import Issuer
-from pegel_broker.security.sasl.tokens import TokenRules
+from pegel_broker.security.sasl.tokens import NoKeysError, TokenRules
+
+# Seconds between readings of a file with keys, as for the other files that grant access.
+_FILE_INTERVAL = 5.0
 
 
 class Issuers:
@@ -27,6 +31,12 @@ class Issuers:
     def all(self) -> list[Issuer]:
         return list(self._made.values())
 
+    def _read_keys(self, path: str) -> bytes:
+        try:
+            return self._world.disk.read_small(path)
+        except GONE as error:
+            raise NoKeysError(error.strerror or str(error)) from None
+
     def _new(self, listener: str) -> Issuer:
         def text(key: str) -> str:
             return str(self._config.value_at_start(key, listener))
@@ -37,8 +47,10 @@ class Issuers:
             return found
 
         url = text(KEYS_URL)
+        refresh = number("sasl.oauthbearer.jwks.endpoint.refresh.ms") / 1000
         if url.startswith("file://"):
-            load = partial(self._world.disk.read_small, unquote(urlsplit(url).path))
+            load = partial(self._read_keys, unquote(urlsplit(url).path))
+            refresh = min(refresh, _FILE_INTERVAL)
         else:
             load = partial(fetch, url)
         audiences = self._config.value_at_start("sasl.oauthbearer.expected.audience", listener)
@@ -54,7 +66,7 @@ class Issuers:
             ),
         )
         times = (
-            number("sasl.oauthbearer.jwks.endpoint.refresh.ms") / 1000,
+            refresh,
             number("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms") / 1000,
             number("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms") / 1000,
         )

@@ -74,6 +74,7 @@ class HttpAuthenticator:
     """Authenticates visitors; each way is enabled by its argument.
 
     Attributes:
+        is_required: returns whether visitors have to authenticate at present.
         successful, failed: totals since the start, for requests with credentials.
     """
 
@@ -86,6 +87,7 @@ class HttpAuthenticator:
         tokens: Tokens | None = None,
         certificates: Callable[[bytes], str] | None = None,
         may_look: Callable[[str, str], bool] = lambda _user, _address: True,
+        is_required: Callable[[], bool] = lambda: True,
         failure_delay: float = 0.1,
         login: str = "a user's name and password (with curl: -u NAME:PASSWORD)",
     ) -> None:
@@ -96,6 +98,7 @@ class HttpAuthenticator:
         ``may_look(user, address)`` may raise NotKnownYetError while the server's own pages show
         nothing that needs a right. ``login``: describes to people what to enter.
         """
+        self.is_required = is_required
         self.successful = 0
         self.failed = 0
         self._now, self._key, self._delay = now, key, failure_delay

@@ -169,10 +169,12 @@ class HttpServer:
 
     def receive(self, connection: _Connection, request: HttpRequest, *, compress: bool) -> None:
         """Call ``handle`` if the visitor is authorized."""
-        if self._authenticator is None or request.path in self._open_paths:
+        authenticator = self._authenticator
+        is_open = request.path in self._open_paths
+        if is_open or authenticator is None or not authenticator.is_required():
             self.handle(connection, request, compress=compress)
             return
-        entering = self._let_in(self._authenticator, connection, request, compress)
+        entering = self._let_in(authenticator, connection, request, compress)
         self._entering[connection] = asyncio.create_task(entering, name="visitor")
 
     async def _let_in(
@@ -216,7 +218,8 @@ class HttpServer:
                 with suppress(AccessDeniedError):
                     while True:
                         await asyncio.sleep(RECHECK_INTERVAL)
-                        await authenticator.check(credentials)
+                        if authenticator.is_required():
+                            await authenticator.check(credentials)
             finally:
                 connection.abort()
 

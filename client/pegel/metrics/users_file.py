@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import hmac
 import logging
 from collections.abc import Callable, Mapping
@@ -11,7 +12,7 @@ from hashlib import sha256
 from pegel.runtime.threads import in_thread
 from pegel.runtime.untrusted_text import decode_text
 from pegel.security.password_file import parse_users
-from pegel.security.tls import ReloadingValue
+from pegel.security.revocation import load_settled, remaining_lines
 
 _log = logging.getLogger("pegel.http")
 
@@ -41,36 +42,54 @@ class ListedUsers:
         Raises:
             ValueError: the file cannot be used.
         """
-
-        def look() -> bytes:
-            try:
-                return read(path)
-            except OSError as error:
-                raise ValueError(f"{path} cannot be read: {error.strerror or error}") from None
-
-        def make(data: bytes) -> Mapping[str, bytes]:
-            lines = parse_users(decode_text(data, path), path, what)
-            return {line.name: sha256(line.secret.encode()).digest() for line in lines}
-
-        self._kept = ReloadingValue(look, make)
+        self._path, self._read, self._what = path, read, what
+        self._digests = self._load()
         self._now, self._looked_at = now, now()
+        self._refreshing = asyncio.Lock()
+        self._problem = ""  # why the file was invalid when it was last read
+
+    def _load(self) -> Mapping[str, bytes]:
+        path = self._path
+        try:
+            data = self._read(path)
+        except OSError as error:
+            raise ValueError(f"{path} cannot be read: {error.strerror or error}") from None
+        lines = parse_users(decode_text(data, path), path, self._what)
+        return {line.name: _digest(line.secret) for line in lines}
 
     async def of_token(self, token: bytes) -> str | None:
         """The user with this token."""
         await self._refresh()
         given = sha256(token).digest()
-        found = [name for name, kept in self._kept.made.items() if hmac.compare_digest(kept, given)]
+        found = [name for name, kept in self._digests.items() if hmac.compare_digest(kept, given)]
         return found[0] if found else None
 
     async def password_test(self, user: str, password: str) -> SecretTest:
         await self._refresh()
-        return SecretTest(sha256(password.encode()).digest(), self._kept.made.get(user, b""))
+        return SecretTest(_digest(password), self._digests.get(user, b""))
 
     async def _refresh(self) -> None:
-        if self._now() - self._looked_at < REFRESH_INTERVAL:
-            return
-        self._looked_at = self._now()
-        try:
-            await in_thread(self._kept.refresh)
-        except ValueError as error:  # perhaps only partly written yet
-            _log.warning("keeping the previous list of users: %s", error)
+        """Other requests wait meanwhile: the list may be hours old if nobody has asked."""
+        async with self._refreshing:
+            if self._now() - self._looked_at < REFRESH_INTERVAL:
+                return
+            try:
+                loading = in_thread(self._load) if self._problem else load_settled(self._load)
+                self._digests, self._problem = await loading, ""
+            except ValueError as error:
+                await self._keep_remaining(str(error))
+            self._looked_at = self._now()
+
+    async def _keep_remaining(self, problem: str) -> None:
+        lines = await in_thread(remaining_lines, self._read, self._path)
+        if lines is not None:
+            parts = (line.partition(":") for line in lines)
+            listed = {(name, _digest(secret)) for name, _, secret in parts}
+            self._digests = dict(entry for entry in self._digests.items() if entry in listed)
+        if problem != self._problem:
+            _log.warning("%s; of its earlier users, %d can log in", problem, len(self._digests))
+        self._problem = problem
+
+
+def _digest(secret: str) -> bytes:
+    return sha256(secret.encode()).digest()

@@ -7,7 +7,7 @@ import re
 import ssl
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 _CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[\sA-Za-z0-9+/=]+-----END CERTIFICATE-----")
 _KEY = re.compile(r"-----BEGIN ([A-Z0-9 ]*PRIVATE KEY)-----[\sA-Za-z0-9+/=:,-]+?-----END \1-----")
@@ -64,6 +64,16 @@ def trust(context: ssl.SSLContext, text: str) -> None:
         context.verify_flags |= ssl.VerifyFlags.VERIFY_X509_PARTIAL_CHAIN
     except ssl.SSLError as error:
         raise PemError(f"a certificate is invalid: {error.reason or error}") from None
+
+
+def valid_certificates(text: str) -> str:
+    """The certificates in ``text`` that ``trust`` accepts, without anything else."""
+    context, valid = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), []
+    for certificate in certificates_in(text):
+        with suppress(PemError):
+            trust(context, certificate)
+            valid.append(certificate)
+    return "\n".join(valid)
 
 
 def present(context: ssl.SSLContext, chain: str, key: str, password: str = "") -> None:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import ssl
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from contextlib import suppress
 from typing import Any, TypeVar, cast
 
@@ -193,6 +193,18 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
         if self._below is not None:
             self._below.close()
         settled(self, error)
+
+    def relies_on_other_than(self, trusted: Container[bytes]) -> bool:
+        """Whether the peer was, or may yet be, verified by a CA outside ``trusted`` (DER)."""
+        if self._closing:
+            return False
+        if self._shaking:
+            return self._tls.context.verify_mode is not ssl.CERT_NONE
+        if self._tls.getpeercert(binary_form=True) is None:
+            return False
+        # Python has a public method for this only from 3.13 on. A resumed session has no chain.
+        chain = cast(Any, self._tls)._sslobj.get_verified_chain() or ()
+        return not any(ssl.PEM_cert_to_DER_cert(one.public_bytes()) in trusted for one in chain)
 
     def excuse_delay(self) -> bool:
         """Return whether this server has kept the client waiting since the previous call."""
@@ -397,8 +409,13 @@ class EncryptedNetwork:
         to_connect: Callable[[], ssl.SSLContext] | None = None,
         to_accept: Callable[[], ssl.SSLContext] | None = None,
         on_refused: Callable[[str, HandshakeError], None] | None = None,
+        on_opened: Callable[[EncryptedTransport], None] = lambda _transport: None,
     ) -> None:
-        """``on_refused`` gets the address of each client whose handshake failed, and why."""
+        """``on_refused`` gets the address of each client whose handshake failed, and why.
+
+        ``on_opened`` gets each connection, in either direction, before its handshake.
+        """
+        self._on_opened = on_opened
         self.below = network
         self._to_connect, self._to_accept = to_connect, to_accept
         self._on_refused = on_refused
@@ -408,7 +425,7 @@ class EncryptedNetwork:
     ) -> Listener:
         """As ``Network.listen``; closes connections whose handshake takes too long."""
         assert self._to_accept is not None
-        accepting = _Accepting(factory, self._to_accept, self._on_refused)
+        accepting = _Accepting(factory, self._to_accept, self._on_refused, self._on_opened)
         return await self.below.listen(accepting.new_transport, host, port)
 
     async def listen_to_both(
@@ -416,7 +433,7 @@ class EncryptedNetwork:
     ) -> Listener:
         """As ``listen``, but accepts unencrypted connections as well."""
         assert self._to_accept is not None
-        accepting = _Accepting(factory, self._to_accept, self._on_refused)
+        accepting = _Accepting(factory, self._to_accept, self._on_refused, self._on_opened)
         return await self.below.listen(accepting.new_undecided, host, port)
 
     async def connect(
@@ -436,6 +453,7 @@ class EncryptedNetwork:
 
         def on_reached() -> EncryptedTransport:
             transport.set_protocol(factory())
+            self._on_opened(transport)
             return transport
 
         try:
@@ -509,7 +527,9 @@ class _Accepting:
         factory: Callable[[], asyncio.BaseProtocol],
         new_context: Callable[[], ssl.SSLContext],
         on_refused: Callable[[str, HandshakeError], None] | None,
+        on_opened: Callable[[EncryptedTransport], None],
     ) -> None:
+        self._on_opened = on_opened
         self._factory, self._new_context, self._on_refused = factory, new_context, on_refused
         # The handshakes in progress with their timers, oldest first.
         self._under_way: dict[EncryptedTransport, asyncio.TimerHandle] = {}
@@ -522,6 +542,7 @@ class _Accepting:
             next(iter(self._under_way)).expire()
         transport = EncryptedTransport(self._new_context(), self._factory(), self._on_settled)
         self._set_timer(transport)
+        self._on_opened(transport)
         return transport
 
     def _set_timer(self, transport: EncryptedTransport) -> None:

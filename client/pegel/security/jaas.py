@@ -14,6 +14,8 @@ _OPTION = re.compile(
 _ESCAPE = re.compile(r"\\([0-3][0-7]{0,2}|[4-7][0-7]?|.)", re.DOTALL)
 _NAMED = dict(zip("abfnrtv", "\a\b\f\n\r\t\v", strict=True))
 _USER = "user_"
+# The beginning of a section in a file, such as ``KafkaServer {``.
+_SECTION = re.compile(r"(?<![\w.])([\w.]+)\s*\{(?=\s|org\.)")
 
 
 def options(text: str) -> dict[str, str]:
@@ -31,6 +33,16 @@ def users(text: str) -> dict[str, str]:
         name.removeprefix(_USER): password
         for name, password in options(text).items()
         if name.startswith(_USER)
+    }
+
+
+def broker_logins(text: str) -> set[tuple[str, str]]:
+    """The names and passwords with which a broker logs in to others, from a setting or a file."""
+    head, *sections = _SECTION.split(text)
+    named = zip(sections[::2], sections[1::2], strict=True)
+    modules = map(options, [head, *(body for name, body in named if name.endswith("KafkaServer"))])
+    return {
+        (each.get("username", ""), each["password"]) for each in modules if each.get("password")
     }
 
 

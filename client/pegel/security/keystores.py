@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from pegel.runtime.certificates import PemError
+from pegel.runtime.certificates import PemError, valid_certificates
+from pegel.security.revocation import what_remains
 from pegel.security.tls import read_pem
 
 
@@ -15,6 +16,17 @@ def read_store(path: str, read: Callable[[str], bytes], password: str) -> str:
         PemError: it cannot be read.
     """
     return read_pem(path or None, read, lambda data: _as_pem(data, password))
+
+
+def remaining_trust(path: str, read: Callable[[str], bytes], password: str) -> str | None:
+    """The valid certificates that are left in a trust store; None if that is unknown."""
+    data = what_remains(read, path)
+    if data is None:
+        return None
+    try:
+        return valid_certificates(read_store(path, lambda _path: data, password))
+    except PemError:
+        return ""
 
 
 def _as_pem(data: bytes, password: str) -> str:

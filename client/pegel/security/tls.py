@@ -7,6 +7,7 @@ import ssl
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Generic, TypeVar
 
 from pegel.runtime.certificates import (
@@ -14,6 +15,7 @@ from pegel.runtime.certificates import (
     is_pem,
     present,
     trust,
+    valid_certificates,
 )
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.handshakes import Cause
@@ -211,21 +213,38 @@ def page_contexts(certificate: str, authorities: str | None) -> Callable[[], ssl
         ValueError: a file is missing or invalid.
     """
 
+    read, checked = RealDisk().read_small, lru_cache(1)(valid_certificates)
+    usable = read_pem(certificate, read)  # the latest certificate that could be loaded
+    if authorities is not None:
+        at_start = read_pem(authorities, read)
+        with naming(authorities):
+            trust(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), at_start)
+
     def make(texts: Sequence[str]) -> ssl.SSLContext:
         own, trusted = texts
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_2
         with naming(certificate):
             present(context, own, own)
-        if authorities is not None:
-            with naming(authorities):
-                trust(context, trusted)
+        if trusted:
+            trust(context, trusted)
             context.verify_mode = ssl.CERT_OPTIONAL
         return context
 
-    read = RealDisk().read_small
-    return _newest(
-        ReloadingValue(
-            lambda: [read_pem(place, read) for place in (certificate, authorities)], make
-        )
-    )
+    def look() -> list[str]:
+        """An invalid certificate must not keep a CA trusted that its file no longer has."""
+        nonlocal usable
+        try:
+            found = read_pem(certificate, read)
+            if found != usable:
+                make([found, ""])
+            usable = found
+        except PemError as error:  # perhaps only partly written yet
+            _log.warning("keeping the previous certificate: %s", error)
+        try:
+            return [usable, checked(read_pem(authorities, read))]
+        except PemError as error:
+            _log.warning("no certificate can log in: %s", error)
+            return [usable, ""]
+
+    return _newest(ReloadingValue(look, make))

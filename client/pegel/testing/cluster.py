@@ -11,6 +11,7 @@ import signal
 import subprocess
 import tempfile
 import time
+import urllib.error
 import urllib.request
 from collections import deque
 from collections.abc import Mapping, Sequence
@@ -319,11 +320,31 @@ class LocalCluster:
 
     def view(self, node_id: int) -> dict[str, Any]:
         """The node's JSON view of its own state. Raises OSError if it does not respond."""
-        request = urllib.request.Request(f"http://{self.nodes[node_id].http}/")
-        if (self.data_dir / "admin.password").exists():  # the HTTP pages may need a login too
+        *logins, last = self._page_logins()
+        for login in logins:
+            try:
+                return self._view_with(node_id, login)
+            except urllib.error.HTTPError as refusal:
+                refusal.close()
+        return self._view_with(node_id, last)
+
+    def _page_logins(self) -> list[str]:
+        """Values for the header Authorization, in the order to try them.
+
+        The test may have changed the password, and with ACLs the token may have no rights.
+        """
+        logins = []
+        if (self.data_dir / "admin.password").exists():
             own = self.credentials
             proof = base64.b64encode(f"{own.user}:{own.password}".encode()).decode()
-            request.add_header("Authorization", f"Basic {proof}")
+            logins.append(f"Basic {proof}")
+        if (token := self.data_dir / "prometheus.token").exists():
+            logins.append(f"Bearer {token.read_text().strip()}")
+        return logins or [""]
+
+    def _view_with(self, node_id: int, login: str) -> dict[str, Any]:
+        headers = {"Authorization": login} if login else {}
+        request = urllib.request.Request(f"http://{self.nodes[node_id].http}/", headers=headers)
         with _LOCAL.open(request, timeout=5) as response:
             found: dict[str, Any] = json.load(response)
             return found

@@ -240,9 +240,11 @@ BROKER_CONFIGS = table([
               minimum=1),
     ConfigKey("http.authentication", _T.LIST, "",
               "How visitors of the HTTP pages authenticate: basic (a user of the cluster and the "
-              "password), bearer (a token), certificate, or several of these. Empty: no "
-              "authentication. /healthz and /readyz never require it.",
-              choices=("basic", "bearer", "certificate"), listed=False),
+              "password), bearer (a token), certificate, or several of these; none lets "
+              "everybody in. Empty: if clients have to log in or http.tokens.file is set, every "
+              "way that the other settings allow, and otherwise none. /healthz and /readyz never "
+              "require a login.",
+              choices=("basic", "bearer", "certificate", "none"), listed=False),
     ConfigKey("http.listener", _T.STRING, None,
               "Address of the HTTP pages (metrics, health, live page): host:port, or "
               "https://host:port for TLS. By default, there are no such pages.", listed=False),
@@ -336,7 +338,8 @@ BROKER_CONFIGS = table([
               listed=False),
     ConfigKey("node.secret.required", _T.BOOLEAN, "true",
               "Reject nodes that have none of the secrets in node.secret.file. Set it to false "
-              "until every node has the file.",
+              "until every node has the file, or to leave the controller's port open although "
+              "clients have to log in.",
               listed=False),
     ConfigKey("num.partitions", _T.INT, "1",
               "Partitions of a new topic that does not specify a number.", minimum=1),
@@ -424,10 +427,11 @@ BROKER_CONFIGS = table([
               "Accepted audiences. A token must name one of them. Empty: only tokens without an "
               "audience are accepted."),
     ConfigKey("sasl.oauthbearer.expected.issuer", _T.STRING, None,
-              "Required issuer of tokens. Empty: not checked."),
+              "The issuer that a token must name. Required if tokens are accepted."),
     ConfigKey("sasl.oauthbearer.jwks.endpoint.refresh.ms", _T.LONG, "3600000",
               "How often the keys of sasl.oauthbearer.jwks.endpoint.url are fetched. If a token "
-              "has an unknown key, they are fetched at once.",
+              "has an unknown key, they are fetched at once. A file is read at least every five "
+              "seconds.",
               minimum=1000),
     ConfigKey("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", _T.LONG, "10000",
               "Longest delay before the keys are requested again after a failure.", minimum=1),
@@ -501,8 +505,9 @@ BROKER_CONFIGS = table([
     ConfigKey("ssl.truststore.certificates", _T.PASSWORD, None,
               "Trusted CAs (PEM), for the certificates of clients and other nodes."),
     ConfigKey("ssl.truststore.location", _T.STRING, None,
-              "File with trusted CAs (PEM or PKCS12). If neither this nor "
-              "ssl.truststore.certificates is set, the system's CAs are trusted."),
+              "File with trusted CAs (PEM or PKCS12), read again when it changes. A listener that "
+              "asks for certificates needs this or ssl.truststore.certificates. Without both, a "
+              "node checks the servers that it connects to with the system's CAs."),
     ConfigKey("ssl.truststore.password", _T.PASSWORD, None,
               "Password of the file in ssl.truststore.location, if it is PKCS12."),
     ConfigKey("super.users", _T.STRING, "",

@@ -442,7 +442,7 @@ FOREIGN_BROKER_CONFIGS = [
     ),
     *_keys(
         Effect.IDLE,
-        "the issuer of tokens is checked if sasl.oauthbearer.expected.issuer is set",
+        "the issuer of tokens is always checked",
         _Row("sasl.oauthbearer.allow.unverified.issuer", _T.BOOLEAN, "false"),
     ),
     *_keys(

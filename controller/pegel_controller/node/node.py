@@ -87,6 +87,7 @@ class ControllerNode:
         on_fatal: called if the metadata log cannot be written or applied. This node has stopped.
         on_suspicion: called when another node may have died.
         secrets: other nodes must prove that they know one of these.
+        refusal_of: why a node at this IP address is refused unless it proves a secret, or "".
         may_form: false if this node is known to have belonged to a cluster. An empty log then means
             that the log was lost, so the node waits for its cluster instead of forming a new one.
         log_id: of the metadata log that this node's records belong to, if it is known. Messages
@@ -113,6 +114,7 @@ class ControllerNode:
         on_suspicion: Callable[[], None] = lambda: None,
         strangers_max: int = MAX_CONNECTIONS,
         secrets: NodeSecrets | None = None,
+        refusal_of: Callable[[str], str] = lambda _host: "",
         may_form: bool = True,
         log_id: str = "",
         extension: ControllerExtension | None = None,
@@ -153,7 +155,7 @@ class ControllerNode:
         self._too_old: set[int] = set()
         self._supported_features: dict[int, Mapping[str, int]] = {node_id: dict(features)}
         self._expect_controllers()
-        self._server = RpcServer(world, self, strangers_max, secrets, methods)
+        self._server = RpcServer(world, self, strangers_max, secrets, methods, refusal_of)
         self.links = RaftLinks(
             world,
             node_id,

@@ -156,6 +156,7 @@ async def _greet(
         )
         secret = secrets.proved(question, ROLE_CONTROLLER, response.proofs)
         if secret is not None:
+            secrets.on_called(connection, secret)
             return await ask(PROVE, ProveRequest(question.proof(secret, CALLER)))
     if secrets.required:
         why = "has another secret" if response.nonce else "has no secret"

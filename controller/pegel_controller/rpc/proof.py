@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from pegel.protocol.immutable import immutable
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.raft.packing import pack
+from pegel_controller.rpc.framing import RpcConnection
 
 PROVE = "prove"
 NONCE_BYTES = 32
@@ -66,6 +67,19 @@ class NodeSecrets:
     known: tuple[bytes, ...] = field(repr=False)
     required: bool
     new_nonce: Callable[[], bytes] = field(repr=False)
+    # The connections that this node has opened, with the secret that the other end has proved.
+    _called: dict[RpcConnection, bytes] = field(default_factory=dict, init=False, repr=False)
+
+    def on_called(self, connection: RpcConnection, secret: bytes) -> None:
+        self._called = {each: used for each, used in self._called.items() if not each.closed}
+        self._called[connection] = secret
+
+    def replace(self, known: tuple[bytes, ...]) -> None:
+        """Use these secrets, and hang up on the controllers that have proved another one."""
+        self.known = known
+        for connection, secret in self._called.items():
+            if secret not in known:
+                connection.abort()
 
     def proofs(self, question: Question, side: str) -> tuple[bytes, ...]:
         return tuple(question.proof(secret, side) for secret in self.known)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import NoReturn, Protocol
 
@@ -133,7 +133,10 @@ class RpcServer:
         strangers_max: int = MAX_CONNECTIONS,
         secrets: NodeSecrets | None = None,
         methods: Methods = METHODS,
+        refusal_of: Callable[[str], str] = lambda _host: "",
     ) -> None:
+        """``refusal_of(host)`` says why a peer that proves no secret may not come from there."""
+        self._refusal_of = refusal_of
         self._methods = methods
         self._secrets = secrets
         self._log_limit = LogLimit(world.clock.monotonic)
@@ -251,6 +254,8 @@ class RpcServer:
             self._refuse(
                 f"node {hello.node_id} has no secret: give it the node.secret.file of the others"
             )
+        if why := self._refusal_of(connection.peer_host):
+            self._refuse(why)
         self._admit(connection, frame, hello)
 
     def _on_proof(self, connection: RpcConnection, frame: Frame) -> None:

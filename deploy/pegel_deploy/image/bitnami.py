@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from pegel.security import jaas
 from pegel_deploy.image.conventions import ContainerError, Host, Variables, voters_of
@@ -38,8 +39,16 @@ _NODE_USERS = {"KAFKA_INTER_BROKER": _DEFAULT_USER, "KAFKA_CONTROLLER": "control
 _LISTENER_CLIENT_AUTH = re.compile(r"KAFKA_TLS_(\w+)_CLIENT_AUTH")
 
 
-def translate(variables: Variables, host: Host) -> tuple[dict[str, str], dict[str, str]]:
-    """Returns the variables, and users with their passwords. Raises ContainerError."""
+class Translated(NamedTuple):
+    """``users`` have their passwords. ``node_logins``: the names and passwords of nodes."""
+
+    variables: dict[str, str]
+    users: dict[str, str]
+    node_logins: set[tuple[str, str]]
+
+
+def translate(variables: Variables, host: Host) -> Translated:
+    """Raises ContainerError."""
     found = {_plain(name): value for name, value in variables.items() if name.startswith(_PREFIX)}
     # The older names, without the prefix, win there as well.
     found |= {name: value for name, value in variables.items() if not name.startswith(_PREFIX)}
@@ -56,8 +65,10 @@ def translate(variables: Variables, host: Host) -> tuple[dict[str, str], dict[st
     protocols = set(_protocols(found))
     if protocols & {"SSL", "SASL_SSL"}:
         _name_certificates(found, host)
-    users = _take_users(found, host)
-    return found, users if protocols & {"SASL_PLAINTEXT", "SASL_SSL"} else {}
+    users, node_logins = _take_users(found, host)
+    return Translated(
+        found, users if protocols & {"SASL_PLAINTEXT", "SASL_SSL"} else {}, node_logins
+    )
 
 
 def _plain(name: str) -> str:
@@ -105,27 +116,33 @@ def _name_certificates(found: dict[str, str], host: Host) -> None:
         found[f"KAFKA_LISTENER_NAME_{listener}_SSL_CLIENT_AUTH"] = found.pop(match[0])
 
 
-def _take_users(found: dict[str, str], host: Host) -> dict[str, str]:
-    """Bitnami's well-known default user exists only if the file has no users of its own."""
+def _take_users(found: dict[str, str], host: Host) -> tuple[dict[str, str], set[tuple[str, str]]]:
+    """Return all users, and the logins of nodes.
+
+    Bitnami's well-known default user exists only if the file has no users of its own.
+    """
     users: dict[str, str] = {}
+    node_logins: set[tuple[str, str]] = set()
     for folder in _FOLDERS:
         if host.exists(path := f"{folder}/kafka_jaas.conf"):
             users |= jaas.users(host.read(path))
+            node_logins |= jaas.broker_logins(host.read(path))
     names_file = "login.config" in found.get("KAFKA_OPTS", "")
     has_jaas = bool(users) or names_file or any(name.endswith("JAAS_CONFIG") for name in found)
     for prefix, default in _NODE_USERS.items():
         name = found.pop(f"{prefix}_USER", default)
         if password := found.pop(f"{prefix}_PASSWORD", ""):
             users[name] = password
+            node_logins.add((name, password))
     if has_jaas and "KAFKA_CLIENT_PASSWORDS" not in found:
-        return users
+        return users, node_logins
     names = _words(found.pop("KAFKA_CLIENT_USERS", _DEFAULT_USER))
     passwords = _words(found.pop("KAFKA_CLIENT_PASSWORDS", _DEFAULT_PASSWORD))
     if len(names) != len(passwords):
         raise ContainerError(
             "KAFKA_CLIENT_PASSWORDS needs one password for each KAFKA_CLIENT_USERS"
         )
-    return users | dict(zip(names, passwords, strict=True))
+    return users | dict(zip(names, passwords, strict=True)), node_logins
 
 
 def _words(text: str) -> list[str]:

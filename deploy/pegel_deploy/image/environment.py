@@ -81,6 +81,7 @@ class Prepared:
         ignored: unknown settings, and those without a meaning here.
         zookeeper: where the brokers of this cluster meet; empty if they know their controllers.
         has_cluster_id: whether the id is set, and not just the image's default.
+        node_logins: the names and passwords with which Kafka's nodes would log in to each other.
     """
 
     settings: dict[str, str] = field(repr=False)
@@ -89,6 +90,7 @@ class Prepared:
     zookeeper: str = field(default="", repr=False)
     convention: Convention = field(default=APACHE, repr=False)
     has_cluster_id: bool = field(default=False, repr=False)
+    node_logins: frozenset[tuple[str, str]] = field(default=frozenset(), repr=False)
 
 
 def prepare(
@@ -108,8 +110,9 @@ def prepare(
     convention = APACHE if mounted else convention_of(environment)
     host = Host(read, exists, _run)
     users: dict[str, str] = {}
+    node_logins: set[tuple[str, str]] = set()
     if convention is BITNAMI:
-        environment, users = bitnami.translate(environment, host)
+        environment, users, node_logins = bitnami.translate(environment, host)
     elif convention is WURSTMEISTER:
         environment = wurstmeister.translate(environment, host)
     if mounted is None:
@@ -136,12 +139,17 @@ def prepare(
     _name_listeners(found, convention)
     zookeeper = _name_controllers(found)
     _name_secrets(found, read)
-    users |= _users(found, environment.get("KAFKA_OPTS", ""), read)
+    for text in _take_jaas(found, environment.get("KAFKA_OPTS", ""), read):
+        # Without a password, nobody logs in.
+        users |= {name: password for name, password in jaas.users(text).items() if password}
+        node_logins |= jaas.broker_logins(text)
     ignored = [name for name in found if broker_key(name) is None or name in _DISPENSABLE]
     for name in ignored:
         del found[name]
     without_effect = tuple(sorted(ignored + other_id))
-    return Prepared(found, users, without_effect, zookeeper, convention, bool(given_id))
+    return Prepared(
+        found, users, without_effect, zookeeper, convention, bool(given_id), frozenset(node_logins)
+    )
 
 
 def _run(command: str) -> str:
@@ -230,10 +238,9 @@ def _name_secrets(found: dict[str, str], read: Callable[[str], str]) -> None:
             found[f"ssl.{what}.password"] = read(f"{SECRETS}/{name}").strip()
 
 
-def _users(settings: dict[str, str], options: str, read: Callable[[str], str]) -> dict[str, str]:
-    """The users of all JAAS configurations, which are removed from the settings."""
+def _take_jaas(settings: dict[str, str], options: str, read: Callable[[str], str]) -> list[str]:
+    """Return all JAAS configurations, which are removed from the settings."""
     texts = [settings.pop(name) for name in list(settings) if name.endswith(_JAAS)]
     if file := _LOGIN_FILE.search(options):
         texts.append(read(file[1]))
-    found = [user for text in texts for user in jaas.users(text).items()]
-    return {name: password for name, password in found if password}  # without one, nobody logs in
+    return texts

@@ -8,13 +8,15 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from contextlib import ExitStack, suppress
+from functools import partial
 from pathlib import Path
 
 from pegel.runtime.log_events import set_up_logging
 from pegel.runtime.parsing.addresses import parse_address
 from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.config.server_properties import node_config
 from pegel_broker.network.authentication import USERS_FILE_KEY
 from pegel_broker.node.configuration import checked_config
 from pegel_broker.node.node import Node
@@ -26,6 +28,7 @@ from pegel_deploy.image.conventions import BITNAMI, ContainerError
 from pegel_deploy.image.environment import prepare
 from pegel_deploy.image.forming import Claim
 from pegel_deploy.image.membership import membership
+from pegel_deploy.image.node_access import access_settings, derived_secrets
 from pegel_tools.cli.shared.early_sigterm import exit_on_sigterm
 
 _log = logging.getLogger("pegel.container")
@@ -87,6 +90,7 @@ def run_container(environment: Mapping[str, str], mounted: str | None) -> int:
             joining = membership(found.zookeeper, settings, earlier, controller.on_claim)
             settings |= stack.enter_context(joining)
         users = formatted.users | found.users
+        settings |= _access(settings, found.node_logins, users, directory / "node.secret")
         config = _config_with_users(settings, users, directory / "first-users")
         refuse_separate_cluster(config, settings)
         set_up_logging(level, sys.stdout, "text", config.node_id)
@@ -95,6 +99,20 @@ def run_container(environment: Mapping[str, str], mounted: str | None) -> int:
             print(_STARTED.format(id=config.node_id), flush=True)
 
         return run_node(config, on_ready, on_created=controller.on_created)
+
+
+def _access(
+    settings: Mapping[str, str],
+    node_logins: Collection[tuple[str, str]],
+    users: Mapping[str, str],
+    file: Path,
+) -> dict[str, str]:
+    def save_secrets(secrets: list[str]) -> str:
+        save(file, "".join(f"{secret}\n" for secret in secrets), SECRET)
+        return str(file)
+
+    shared = partial(derived_secrets, node_logins, users)
+    return access_settings(node_config(settings), shared, save_secrets)
 
 
 def _config_with_users(

@@ -15,6 +15,7 @@ import threading
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -28,7 +29,7 @@ from pegel.runtime.free_ports import Ports
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import parse_address, write_address
 from pegel_broker.local_cluster import layout
-from pegel_deploy.monitor import configuration, discovery, own_rules
+from pegel_deploy.monitor import configuration, discovery, logins, own_rules
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
 from pegel_deploy.monitor.stack import (
@@ -164,7 +165,8 @@ def monitor(
 
     Grafana and Alertmanager are started if they are installed; if one fails, the others go on. All
     run until Ctrl-C, and keep no data without --history. Brokers that join are monitored too.
-    Your own rules are read from pegel-rules/*.yml in the current directory.
+    Your own rules are read from pegel-rules/*.yml in the current directory. If the nodes of --node
+    need a login, it comes from --command-config, PEGEL_USER or PEGEL_TOKEN_FILE.
 
     \b
     pegel monitor                              for this directory's `pegel up`
@@ -186,10 +188,12 @@ def monitor(
     if compose and 0 in ports.values():
         raise click.UsageError("--compose cannot pick free ports: give their numbers")
     if nodes:
+        login = logins.of_nodes(nodes)
+        read = partial(discovery.read_brokers, authorization=login.header if login else "")
         cluster = Cluster(
-            Targets(nodes),
+            Targets(nodes, login=login),
             bootstrap,
-            find_nodes=discovery.RegisteredBrokers(nodes),
+            find_nodes=discovery.RegisteredBrokers(nodes, read),
             command_config=file.path if file else None,
         )
     else:
@@ -236,10 +240,9 @@ def _local_cluster(directory: Path) -> Cluster:
             "its --data-dir. For any other cluster, name each node with --node"
         )
     nodes = discovery.listeners_of(found)
-    login = None
+    login = logins.of_local_cluster(directory, found)
     access: dict[str, str] = {}
     if (password := directory.resolve() / layout.PASSWORD_FILE).exists():
-        login = layout.ADMIN, password.read_text().strip()
         access |= {"PEGEL_USER": layout.ADMIN, "PEGEL_PASSWORD_FILE": str(password)}
     if (authority := directory.resolve() / layout.AUTHORITY_FILE).exists():
         access["PEGEL_TLS_CA"] = str(authority)

@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 from pegel.runtime.parsing.addresses import parse_address
 from pegel_deploy.files import packaged
 from pegel_deploy.monitor import grafana_settings, own_rules
+from pegel_deploy.monitor.logins import PageLogin
 
 BENCH = "localhost:9310"
 PORTS = {"prometheus": 9090, "grafana": 3000, "alertmanager": 9393, "exporter": 9308}
@@ -56,7 +57,7 @@ class Targets:
         nodes: the HTTP listeners of the cluster's nodes.
         apps: programs that serve the metrics of Pegel's client.
         alertmanager: may also be a URL.
-        login: the user and password for nodes that require authentication.
+        login: for nodes that require authentication.
         rules: the text of the user's own rule files, by name.
     """
 
@@ -65,7 +66,7 @@ class Targets:
     apps: Sequence[str] = ()
     benches: Sequence[str] = (BENCH,)
     alertmanager: str | None = None
-    login: tuple[str, str] | None = None
+    login: PageLogin | None = None
     rules: Mapping[str, str] = field(default_factory=dict)
 
 
@@ -103,8 +104,10 @@ def prometheus_yml(targets: Targets, *, discovers: bool = False) -> str:
         "scrape_configs:",
         *(_DISCOVERED_NODES if discovers else _job("pegel", targets.nodes)),
     ]
-    if targets.login is not None:
-        user = json.dumps(targets.login[0])
+    if targets.login is not None and not targets.login.user:
+        lines.append(f"    authorization: {{credentials_file: {_PASSWORD_FILE}}}")
+    elif targets.login is not None:
+        user = json.dumps(targets.login.user, ensure_ascii=False)
         lines.append(f"    basic_auth: {{username: {user}, password_file: {_PASSWORD_FILE}}}")
     lines += _job("pegel-exporter", targets.exporters)
     lines += _job("pegel-clients", targets.apps)
@@ -129,7 +132,7 @@ def program_files(targets: Targets) -> dict[str, str]:
     """What the three programs read, by path."""
     files = {PROMETHEUS_FILE: prometheus_yml(targets), ALERTMANAGER_FILE: _ALERTMANAGER}
     if targets.login is not None:
-        files[f"prometheus/{_PASSWORD_FILE}"] = targets.login[1]
+        files[f"prometheus/{_PASSWORD_FILE}"] = targets.login.secret
     files |= {f"prometheus/{own_rules.FOLDER}/{name}": text for name, text in targets.rules.items()}
     for folder in (
         "prometheus/rules",

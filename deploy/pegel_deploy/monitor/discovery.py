@@ -55,10 +55,11 @@ class Brokers(NamedTuple):
     listeners: dict[int, str]
 
 
-def read_brokers(listener: str) -> Brokers | None:
+def read_brokers(listener: str, authorization: str = "") -> Brokers | None:
     """None if the node is down, runs an earlier release, or is another program."""
     try:
-        page = json.loads(fetch(f"http://{listener}/v1/brokers", _PAGE_BYTES_MAX) or b"")
+        url = f"http://{listener}/v1/brokers"
+        page = json.loads(fetch(url, _PAGE_BYTES_MAX, authorization) or b"")
         listeners = {
             int(b["id"]): write_address(*parse_address(b["http"]))
             for b in page["brokers"]

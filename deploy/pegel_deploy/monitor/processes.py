@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import time
+import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -34,13 +35,32 @@ class MonitorError(click.ClickException):
     """A program is missing, did not start, or has ended."""
 
 
-def fetch(url: str, most_bytes: int = 1_000) -> bytes | None:
+def fetch(url: str, most_bytes: int = 1_000, authorization: str = "") -> bytes | None:
     """The beginning of a page; None if it cannot be read."""
     try:
-        with _DIRECT.open(url, timeout=2) as response:
+        with _DIRECT.open(_request(url, authorization), timeout=2) as response:
             return bytes(response.read(most_bytes))
     except (OSError, HTTPException):
         return None
+
+
+def status_of(url: str, authorization: str = "") -> int | None:
+    """The HTTP status of a page; None if there is no response."""
+    try:
+        with _DIRECT.open(_request(url, authorization), timeout=2) as response:
+            return int(response.status)
+    except urllib.error.HTTPError as error:
+        with error:
+            return error.code
+    except (OSError, HTTPException):
+        return None
+
+
+def _request(url: str, authorization: str) -> urllib.request.Request:
+    request = urllib.request.Request(url)
+    if authorization:
+        request.add_unredirected_header("Authorization", authorization)
+    return request
 
 
 def _signal_group(process: subprocess.Popen[bytes], number: int) -> None:

@@ -1,16 +1,35 @@
 """The files that ``pegel up`` writes and removes, without starting its nodes."""
 
+import socket
 from pathlib import Path
-from unittest.mock import ANY, Mock
+from types import SimpleNamespace
+from unittest.mock import ANY, MagicMock, Mock
 
 import pytest
 from click.testing import CliRunner, Result
 
 from pegel.runtime.parsing import properties_file
-from pegel_broker.local_cluster import up
+from pegel_broker.local_cluster import remote_access, up
 from pegel_broker.local_cluster.layout import ARBITER, BOTH, OBSERVER, REPLICAS, load
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from tests.broker.local_cluster.fake_ports import Anywhere
+
+NAMES = {"my-host": "192.0.2.1", "debian": "127.0.1.1", "router": "198.51.100.1"}
+
+
+def look_up(name, port, **_):
+    if name == "unknown":
+        raise socket.gaierror
+    return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (NAMES.get(name, name), port))]
+
+
+def bind(address):
+    if address[0] not in ("192.0.2.1", "127.0.1.1"):
+        raise OSError
+
+
+MACHINE = SimpleNamespace(**vars(socket) | {"getaddrinfo": look_up, "socket": MagicMock()})
+MACHINE.socket.return_value.__enter__.return_value.bind = bind
 
 
 @pytest.fixture
@@ -19,6 +38,7 @@ def data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(up, "Ports", Anywhere)
     monkeypatch.setattr(up, "claim", lambda directory: f"the lock of {directory}")
     monkeypatch.setattr(up, "reserve_port", lambda port, ports: ports.hold(port) and port)
+    monkeypatch.setattr(remote_access, "socket", MACHINE)
     registry = Mock(url="https://127.0.0.1:5000", user_info="admin:secret")
     monkeypatch.setattr(up, "RegistryProcess", Mock(return_value=registry))
     return tmp_path / "new" / "data"
@@ -113,11 +133,34 @@ def test_a_secured_cluster_stays_secured_and_keeps_its_secrets(data):
 def test_advertise_opens_only_a_second_listener_and_only_for_one_start(data):
     assert "no authentication" in start(data, "--advertise=my-host").stderr
     node = settings_of(data, 2)
-    assert node["listeners"] == "PLAINTEXT://127.0.0.1:9093,REMOTE://0.0.0.0:19093"
+    assert node["listeners"] == "PLAINTEXT://127.0.0.1:9093,REMOTE://192.0.2.1:19093"
     assert node["advertised.listeners"] == "PLAINTEXT://127.0.0.1:9093,REMOTE://my-host:19093"
-    assert [key for key, value in node.items() if "0.0.0.0" in value] == ["listeners"]
+    assert not [key for key, value in node.items() if "0.0.0.0" in value]
     assert "only this machine" in start(data).stderr
     assert settings_of(data, 2)["listeners"] == "PLAINTEXT://127.0.0.1:9093"
+
+
+@pytest.mark.parametrize("host", ["198.51.100.1", "router", "debian", "unknown"])
+def test_a_host_that_is_not_this_machine_needs_a_login(data, host):
+    start(data)
+    assert "needs a login" in start(data, f"--advertise={host}", code=2).output
+    assert (load(data).advertised, "REMOTE" in settings_of(data)["listeners"]) == ("", False)
+    open_port = "--set=listener.name.remote.sasl.enabled.mechanisms="
+    assert "no authentication" in start(data, f"--advertise={host}", open_port).stderr
+    start(data.with_name("guarded"), f"--advertise={host}", "--sasl")
+    assert settings_of(data.with_name("guarded"))["listeners"].endswith("REMOTE://0.0.0.0:19092")
+
+
+def test_prometheus_gets_a_token_however_the_logins_are_set(data):
+    start(data, "--brokers=1")
+    assert not (data / "prometheus.token").exists()
+    start(data, "--set=listeners=SASL_PLAINTEXT://127.0.0.1:9092")
+    token = data / "prometheus.token"
+    listed = Path(settings_of(data)["http.tokens.file"])
+    assert listed.read_text() == f"prometheus:{token.read_text()}\n"
+    assert not (token.stat().st_mode | listed.stat().st_mode) & 0o077
+    start(data)
+    assert "http.tokens.file" not in settings_of(data)
 
 
 def test_the_second_listener_is_secured_like_the_first(data):

@@ -133,7 +133,7 @@ async def test_token_settings(tmp_path: Path) -> None:
         "sasl.oauthbearer.sub.claim.name": "azp",
         "sasl.oauthbearer.scope.claim.name": "scp",
         "sasl.oauthbearer.clock.skew.seconds": "7",
-        "sasl.oauthbearer.jwks.endpoint.refresh.ms": "60000",
+        "sasl.oauthbearer.jwks.endpoint.refresh.ms": "4000",
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": "200",
         "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": "3000",
         "sasl.enabled.mechanisms": "OAUTHBEARER",
@@ -142,7 +142,7 @@ async def test_token_settings(tmp_path: Path) -> None:
     made = Issuers(config, real_world(0)).at()
     assert made is not None
     assert made.rules == TokenRules(("a", "b"), "me", "azp", "scp", 7, any_audience=True)
-    assert (made.refresh, made.retry, made.retry_max) == (60.0, 0.2, 3.0)
+    assert (made.refresh, made.retry, made.retry_max) == (4.0, 0.2, 3.0)
     proven = await made.prove(KEY.token(iss="me", aud="b", azp="billing", scp=["x"]))
     assert proven.user == "billing"
 

@@ -59,6 +59,8 @@ async def test_http_pages_are_encrypted_and_show_when_the_certificate_expires() 
             with urllib.request.urlopen(f"https://{host}:{port}{page}", context=context) as answer:
                 return answer.read().decode()
 
+        assert json.loads(await asyncio.to_thread(read, "/readyz"))
+        context.load_cert_chain(ALICE)
         assert json.loads(await asyncio.to_thread(read, "/"))
         metrics = await asyncio.to_thread(read, "/metrics")
         assert re.search(r"pegel_certificate_expiry_timestamp_seconds 4\.?7", metrics)

@@ -188,7 +188,7 @@ async def test_a_file_of_visitors_is_reloaded_when_it_changes(tmp_path: Path) ->
     now.at += REFRESH_INTERVAL
     assert await listed.of_token(b"t1") is None
     assert await listed.of_token(b"t2") == "prometheus"
-    file.write_text("half")
+    file.write_text("prometheus:t2\nhalf")
     now.at += REFRESH_INTERVAL
     assert await listed.of_token(b"t2") == "prometheus"
     assert (await listed.password_test("prometheus", "t2")).run()

@@ -284,7 +284,9 @@ async def test_only_a_host_that_keeps_abandoning_handshakes_is_reported(
     """Each letter is a handshake of that host; a capital one is completed."""
     monkeypatch.setattr(encryption, "MAX_HANG_UP_HOSTS", 2)
     heard: list[str] = []
-    accepting = encryption._Accepting(_Echo, _accepting, lambda peer, _: heard.append(peer[0]))
+    accepting = encryption._Accepting(
+        _Echo, _accepting, lambda peer, _: heard.append(peer[0]), lambda _: None
+    )
     for port, host in enumerate(hosts):
         transport = accepting.new_transport()
         transport.peer = f"{host.lower()}:{port}"

@@ -151,6 +151,24 @@ async def test_connections_that_used_a_removed_secret_are_closed() -> None:
     await server.close()
 
 
+async def test_a_node_hangs_up_on_a_controller_whose_secret_it_has_removed() -> None:
+    world, known = real_world(1), secrets(NEW, OLD)
+    assert known is not None
+    servers = [
+        RpcServer(world, cast("RpcService", Service()), secrets=secrets(one)) for one in (OLD, NEW)
+    ]
+    hello, opened = HelloRequest(1, ROLE_BROKER, "cluster"), []
+    for server in servers:
+        address = await server.start("127.0.0.1", 0)
+        opened.append((await open_rpc(world.network, Owner(), address, hello, known))[0])
+    known.replace((NEW,))
+    while not opened[0].closed:
+        await asyncio.sleep(0)
+    assert not opened[1].closed
+    for server in servers:
+        await server.close()
+
+
 def test_files_of_secrets() -> None:
     text = f"# the new one first\r\n  {'n' * 16}\n\n{'o' * 20}\r\n"
     assert parse_secrets(text) == (b"n" * 16, b"o" * 20)

@@ -20,7 +20,7 @@ from kafka.net.sasl.oauth import AbstractTokenProvider
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, prepare
-from dev.support.identity import AUDIENCE, IdentityServer, identity_server
+from dev.support.identity import AUDIENCE, ISSUER, IdentityServer, identity_server
 from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 
@@ -69,6 +69,7 @@ def clusters(
                         "sasl.enabled.mechanisms": ",".join(MECHANISMS),
                         "sasl.oauthbearer.expected.audience": AUDIENCE,
                         "sasl.oauthbearer.jwks.endpoint.url": identity.keys_url,
+                        "sasl.oauthbearer.expected.issuer": ISSUER,
                     },
                     sasl=True,
                     tls=True,

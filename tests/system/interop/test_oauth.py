@@ -20,7 +20,7 @@ from kafka.errors import KafkaError
 from kafka.net.sasl.oauth import AbstractTokenProvider
 
 import pegel
-from dev.support.identity import AUDIENCE, IdentityServer, identity_server
+from dev.support.identity import AUDIENCE, ISSUER, IdentityServer, identity_server
 from dev.support.kafka_jars import CLASSPATH
 from pegel.testing import LocalCluster
 
@@ -41,6 +41,7 @@ def cluster(identity: IdentityServer) -> Iterator[LocalCluster]:
         "sasl.enabled.mechanisms": "OAUTHBEARER,SCRAM-SHA-512",
         "sasl.oauthbearer.expected.audience": AUDIENCE,
         "sasl.oauthbearer.jwks.endpoint.url": identity.keys_url,
+        "sasl.oauthbearer.expected.issuer": ISSUER,
     }
     with LocalCluster(brokers=1, sasl=True, settings=settings) as cluster:
         yield cluster

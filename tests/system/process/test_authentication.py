@@ -335,6 +335,7 @@ def test_authentication_can_be_enabled_broker_by_broker(tmp_path: Path) -> None:
         for node_id in cluster.nodes:
             properties = cluster.nodes[node_id].data_dir / "server.properties"
             text = properties.read_text().replace("listeners=PLAINTEXT", "listeners=SASL_PLAINTEXT")
+            text += "http.authentication=none\n"  # the test asks the pages who is in sync
             properties.write_text(f"{text}sasl.bootstrap.users.file={users}\n")
             cluster.terminate(node_id)
             cluster.restart(node_id)

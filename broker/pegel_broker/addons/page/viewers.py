@@ -32,8 +32,8 @@ _WAYS: dict[str, Callable[[str, str], Credentials]] = {
     "PLAIN": Plain,
 }
 _LOG_IN = (
-    "this cluster requires authentication: set http.authentication=basic, and log in to this "
-    "page with a user's name and password"
+    "this cluster requires authentication: log in to this page with a user's name and password, "
+    "for which http.authentication must allow basic"
 )
 
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from pegel.metrics.access import Access
-from pegel_broker.config.node_config import LOOPBACK_HOSTS, NodeConfig
+from pegel.runtime.parsing.addresses import is_loopback
+from pegel_broker.config.node_config import NodeConfig
 
 _OPEN = {
     Access.NONE: "see the state of the cluster",
@@ -18,7 +19,7 @@ def access_of(config: NodeConfig) -> Access:
     value = str(config.value_at_start("page.access"))
     if value != "auto":
         return Access[value.upper()]
-    local = config.http is not None and config.http[0] in LOOPBACK_HOSTS
+    local = config.http is not None and is_loopback(config.http[0])
     return Access.CHANGE if local else Access.LOOK
 
 
@@ -38,11 +39,10 @@ def anonymous_access(config: NodeConfig) -> Access:
 
 def may_show_groups(config: NodeConfig) -> bool:
     """Whether visitors may see the consumer groups and their lag."""
-    authenticates = bool(config.value_at_start("http.authentication"))
-    access = access_of(config) if authenticates else anonymous_access(config)
+    access = access_of(config) if config.page_logins else anonymous_access(config)
     return access >= Access.READ
 
 
 def open_to_all(config: NodeConfig) -> str:
-    """What everybody can do who reaches the pages of a node without ``http.authentication``."""
+    """What everybody can do who reaches the pages of a node that needs no login."""
     return f"whoever reaches it can {_OPEN[anonymous_access(config)]} (page.access)"

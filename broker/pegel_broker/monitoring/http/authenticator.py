@@ -9,7 +9,13 @@ from pegel.metrics.authenticator import HttpAuthenticator, NotKnownYetError
 from pegel.metrics.users_file import ListedUsers
 from pegel.runtime import World
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource
-from pegel_broker.config.node_config import NodeConfig, NodeConfigError
+from pegel_broker.config.node_config import (
+    ROLE_BROKER,
+    TOKENS_KEY,
+    WAYS_KEY,
+    NodeConfig,
+    NodeConfigError,
+)
 from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.network.listeners import RULES, principal_of
 from pegel_broker.security.authorizer import new_authorizer
@@ -18,7 +24,6 @@ from pegel_broker.security.sasl.sasl import PasswordCheck, Users
 from pegel_broker.security.sasl.tokens import TokenRefusedError
 from pegel_controller.metadata.image import MetadataImage
 
-WAYS_KEY, TOKENS_KEY = "http.authentication", "http.tokens.file"
 _KEY_BYTES = 32
 
 
@@ -39,15 +44,26 @@ def new_authenticator(
     components: Callable[[], NodeComponents],
     issuer: Issuer | None,
 ) -> HttpAuthenticator | None:
-    """None if no authentication is configured. ``components`` returns the current ones.
+    """None if the pages never need a login. ``components`` returns the current ones.
 
     Raises:
         NodeConfigError: the token file cannot be used.
     """
-    ways = config.value_at_start(WAYS_KEY)
-    assert isinstance(ways, list)
+    ways = config.page_logins
+    # The settings of a dedicated controller need not show that clients log in at the brokers.
+    asks_metadata = not (ways or ROLE_BROKER in config.roles or config.value_at_start(WAYS_KEY))
+    if asks_metadata:
+        ways = ("basic",)
     if not ways:
         return None
+
+    def is_required() -> bool:
+        if not asks_metadata:
+            return True
+        controller = components().controller
+        # Brokers create this secret only if they authenticate their clients.
+        return controller is not None and bool(controller.image.inter_broker_secret)
+
     now, listed = world.clock.monotonic, listed_tokens(config, world)
     users = Users(lambda: _image(components()))
 
@@ -84,6 +100,7 @@ def new_authenticator(
         tokens=bearer if "bearer" in ways else None,
         certificates=called if "certificate" in ways else None,
         may_look=may_look,
+        is_required=is_required,
         failure_delay=config.number_at_start("connection.failed.authentication.delay.ms") / 1000,
     )
 

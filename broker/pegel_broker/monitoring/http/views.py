@@ -30,17 +30,30 @@ _SLICE = 50
 _OUT_OF_TOUCH = (
     "no active controller answers it: it is cut off, or the controllers have no majority"
 )
+_SEE_LOG = "it needs an operator; its log says why"
+_SEARCHING = "no active controller answers it; its log says where it has looked"
 
 
 def health(node: NodeComponents) -> Page:
     """200 unless the process has failed."""
     if node.failure is not None:
-        return json_page({"status": "failed", "reason": node.failure}, 503)
+        reason = _SEE_LOG if _is_guarded(node) else node.failure
+        return json_page({"status": "failed", "reason": reason}, 503)
     return json_page({"status": "ok"})
 
 
-def why_not_ready(node: NodeComponents) -> str:
-    """Why the node is not ready; "" if it is.
+def _is_guarded(node: NodeComponents) -> bool:
+    """Whether the other pages need a login. Then probes must not learn hosts, paths or topics."""
+    return node.authenticator is not None and node.authenticator.is_required()
+
+
+def _search(node: NodeComponents, is_public: bool) -> str:
+    found = node.search
+    return _SEARCHING if found and is_public else found
+
+
+def why_not_ready(node: NodeComponents, *, is_public: bool = False) -> str:
+    """Why the node is not ready; "" if it is. With ``is_public``, the reason names nothing.
 
     A broker is ready when it has caught up with the metadata and is unfenced, a controller when it
     knows a leader.
@@ -53,17 +66,17 @@ def why_not_ready(node: NodeComponents) -> str:
     if node.stopping:
         missing = "it is stopping"
     elif found := node.obstacle:
-        missing = found
+        missing = _SEE_LOG if is_public else found
     elif node.logs is not None and node.logs.loading:
         missing = f"it is {node.logs.loading}"
     elif session is not None and not session.caught_up.is_set():
-        missing = node.search or (
+        missing = _search(node, is_public) or (
             _OUT_OF_TOUCH if node.is_out_of_touch else "it has not caught up with the metadata"
         )
     elif session is not None and session.fenced:
         missing = "the controller has fenced it"
     elif not node.ready:
-        missing = node.search or "it is starting"
+        missing = _search(node, is_public) or "it is starting"
     elif node.controller is not None:
         missing = _missing_vote(node.controller, 0 if session is None else session.settled_index)
     return missing
@@ -76,7 +89,10 @@ def readiness(node: NodeComponents, *, in_sync: bool = False) -> Page:
     write where its in-sync replicas answer. With ``in_sync`` the question is whether another node
     may be stopped; see ``why_not_in_sync``.
     """
-    missing = why_not_ready(node) or (why_not_in_sync(node) if in_sync else "")
+    is_public = _is_guarded(node)
+    missing = why_not_ready(node, is_public=is_public)
+    if in_sync and not missing:
+        missing = why_not_in_sync(node, is_public=is_public)
     if missing:
         return json_page({"ready": False, "reason": missing}, 503)
     # A single damaged replica must not make the others on this node unavailable, and a partition
@@ -92,10 +108,10 @@ def readiness(node: NodeComponents, *, in_sync: bool = False) -> Page:
     return json_page({"ready": True} | {name: count for name, count in found.items() if count})
 
 
-def why_not_in_sync(node: NodeComponents) -> str:
+def why_not_in_sync(node: NodeComponents, *, is_public: bool = False) -> str:
     """Why the cluster cannot rely on this ready node if another one stops; "" if it can."""
     if node.is_out_of_touch:
-        return node.search or _OUT_OF_TOUCH
+        return _search(node, is_public) or _OUT_OF_TOUCH
     if node.controller is not None and not node.knows_raft_leader:
         return "its controller is not in contact with the active one"
     behind = _out_of_sync(node)
@@ -210,8 +226,8 @@ def groups_view(node: NodeComponents) -> Page:
     """The consumer groups that this node coordinates, with their lag by topic."""
     if not may_show_groups(node.config):
         error = (
-            "page.access does not allow visitors to see groups: set it to read, or turn on "
-            "http.authentication if clients have to log in"
+            "page.access does not allow visitors to see groups: set it to read, and let visitors "
+            "log in (http.authentication) if clients do"
         )
         return json_page({"error": error}, 403)
     lag = node.group_lag

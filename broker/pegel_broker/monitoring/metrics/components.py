@@ -51,7 +51,7 @@ class NodeComponents:
     session: BrokerSession | None
     group_lag: GroupLag | None
     certificate: Certificate | None  # the first to expire, of the node's own and its CAs'
-    authenticator: HttpAuthenticator | None  # if its pages require authentication
+    authenticator: HttpAuthenticator | None  # if its pages may require authentication
     broker_obstacle: str = ""  # why this process must not be the broker
 
     @property

@@ -12,9 +12,11 @@ from pegel.runtime.clock import Clock
 from pegel.runtime.threads import in_thread
 from pegel.runtime.timeouts import shielded, time_limit
 from pegel.runtime.web import WebError
+from pegel.security.revocation import load_settled
 from pegel_broker.security.sasl.tokens import (
     IssuerKey,
     KeySetError,
+    NoKeysError,
     TokenRules,
     UnknownKeyError,
     VerifiedToken,
@@ -97,10 +99,19 @@ class Issuer:
         return await shielded(self._loading)
 
     async def _fetch(self) -> str:
+        def load() -> tuple[IssuerKey, ...]:
+            return read_key_set(self._load())
+
+        is_file = self._place.startswith("file:")
         try:
-            self._keys = read_key_set(await in_thread(self._load))
+            self._keys = await (load_settled(load) if is_file and self._keys else in_thread(load))
         except OSError as error:
             return error.strerror or str(error)
-        except (WebError, KeySetError) as error:
+        except WebError as error:
+            return str(error)
+        except KeySetError as error:
+            # A server's malformed response may be a proxy's error page, which withdraws nothing.
+            if is_file or isinstance(error, NoKeysError):
+                self._keys = ()
             return str(error)
         return ""

@@ -35,6 +35,10 @@ class KeySetError(ValueError):
     """The key set contains no usable keys."""
 
 
+class NoKeysError(KeySetError):
+    """All usable keys were withdrawn: the key set lists none, or its file is gone."""
+
+
 class TokenRefusedError(Exception):
     """A token is not accepted. The text gives the reason, and nothing from the token."""
 
@@ -107,7 +111,7 @@ def read_key_set(data: bytes) -> tuple[IssuerKey, ...]:
         key_id = entry.get("kid")
         found.append(IssuerKey(None if key_id is None else str(key_id), made.key, allowed))
     if not found:
-        raise KeySetError("none of its keys can check a signature")
+        raise NoKeysError("none of its keys can check a signature")
     return tuple(found)
 
 

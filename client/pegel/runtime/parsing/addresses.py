@@ -51,6 +51,16 @@ def is_everywhere(host: str) -> bool:
         return False
 
 
+def is_loopback(host: str) -> bool:
+    """Whether only this machine can reach a server that listens there. Names are not looked up."""
+    from ipaddress import ip_address
+
+    try:
+        return ip_address(host.removeprefix("::ffff:")).is_loopback
+    except ValueError:
+        return host.lower() == "localhost"
+
+
 def may_move(host: str) -> bool:
     """Whether ``host`` is a name that may lead to another machine tomorrow."""
     from ipaddress import ip_address

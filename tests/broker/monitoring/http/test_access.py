@@ -7,7 +7,7 @@ import pytest
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.monitoring.http.access import may_show_groups, open_to_all
 
-SASL = {"sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+SASL = {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "http.authentication": "none"}
 
 
 @pytest.mark.parametrize(

@@ -4,17 +4,21 @@ from __future__ import annotations
 
 import base64
 import ssl
+import subprocess
+import sys
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 
 import pegel
 from dev.support.certificates import ALICE, AUTHORITY, NODE, STRANGER
-from dev.support.node import running_node
+from dev.support.node import free_port, running_node
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.node.errors import NodeError
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest, CredentialChange
+from pegel_deploy.monitor.processes import status_of
 from tests.broker.monitoring.http.page_requests import status
 
 
@@ -25,7 +29,7 @@ def basic(text: str) -> str:
 async def test_users_of_the_cluster_can_log_in_and_probes_need_not() -> None:
     async with running_node(
         users="alice:secret",
-        http_authentication="basic",
+        pages=True,
         connection_failed_authentication_delay_ms=0,
     ) as node:
         assert await status(node, "/readyz") == await status(node, "/healthz") == 200
@@ -77,7 +81,8 @@ async def test_a_missing_token_file_stops_the_node() -> None:
     [
         ({"http.authentication": "password"}, "choose one of basic, bearer, certificate"),
         ({"http.authentication": "bearer"}, "needs tokens to accept"),
-        ({"http.tokens.file": "/t"}, "does not include bearer"),
+        ({"http.tokens.file": "/t", "http.authentication": "basic"}, "does not include bearer"),
+        ({"http.authentication": "none,basic"}, "cannot be combined"),
         ({"http.authentication": "basic,certificate"}, "needs encrypted pages"),
         (
             {"http.authentication": "certificate", "ssl.keystore.location": "/c"},
@@ -107,3 +112,25 @@ async def test_with_acls_visitors_need_rights() -> None:
         async with pegel.AsyncClient(f"{host}:{port}", credentials=credentials) as client:
             await client.admin.allow("alice", "describe", cluster=True)
         assert await status(node, "/metrics", basic("alice:s")) == 200
+
+
+@pytest.mark.process
+@pytest.mark.ci
+def test_a_dedicated_controller_learns_of_the_logins_from_the_metadata(tmp_path: Path) -> None:
+    (tmp_path / "users").write_text("admin:secret\n")
+    controller, client, pages = (f"127.0.0.1:{free_port()}" for _ in range(3))
+    url = f"http://{pages}/v1/quorum"
+    with ExitStack() as stack:
+
+        def start(node_id: int, *words: str) -> None:
+            command = [sys.executable, "-m", "pegel", "server", "--json", f"--node-id={node_id}"]
+            command += [f"--data-dir={tmp_path}/{node_id}", f"--controllers=1@{controller}", *words]
+            node = stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE))
+            stack.callback(node.kill)
+            assert node.stdout.readline()
+
+        start(1, "--roles=controller", f"--http={pages}")
+        assert status_of(url) == 200
+        users = f"--set=sasl.bootstrap.users.file={tmp_path}/users"
+        start(2, "--roles=broker", f"--listen=SASL_PLAINTEXT://{client}", users)
+        assert (status_of(url), status_of(url, basic("admin:secret"))) == (401, 200)

@@ -348,21 +348,32 @@ async def test_reading_an_empty_topic_requires_read_rights() -> None:
 
 
 async def test_with_authentication_a_page_without_logins_says_how_to_enable_them() -> None:
-    async with running_node(users="alice:secret", pages=True) as node:
+    async with running_node(users="alice:secret", http_authentication="none") as node:
         assert "http.authentication" in (await get(node, "groups"))["error"]
         assert "error" not in await get(node, "health")
 
 
-async def test_a_standalone_page_reads_any_cluster_and_changes_none() -> None:
+async def test_a_standalone_page_only_reads_and_only_at_its_secret_address() -> None:
     async with running_node() as node:
         await node.create("t")
         server, site = new_page_server(
-            lambda: _client(node), Access.READ, RealClock(), RealNetwork(), LoopDiskQueues()
+            lambda: _client(node),
+            Access.READ,
+            RealClock(),
+            RealNetwork(),
+            LoopDiskQueues(),
+            secret="key",
         )
         node.node.addresses.http = await server.start("127.0.0.1", 0)
         try:
-            assert (await get(node, "records", topic="t"))["records"] == []
-            assert "page.access" in (await post(node, "produce", topic="t", value="x"))["error"]
+            _, told = await ask(node, "/key/page/api/records?topic=t")
+            assert json.loads(told)["records"] == []
+            _, told = await ask(node, "/key/page/api/produce", OWN, b'{"topic":"t","value":"x"}')
+            assert "page.access" in json.loads(told)["error"]
+            assert "location: key/" in (await ask(node, "/key"))[0]
+            for prefix in "", "/", "/ke", "/keys", "/%ff", "/page/../key":
+                for path in "/", "/page/api/records?topic=t", "/page/api/live":
+                    assert " 403" in (await ask(node, prefix + path))[0]
         finally:
             await site.close()
             await server.close()
@@ -373,7 +384,7 @@ async def test_the_page_does_not_bypass_client_certificates() -> None:
         further=(ListenerConfig("OUT", "SSL", ("127.0.0.1", 0)),),
         certificate=NODE,
         only_tls=False,
-        pages=True,
+        http_authentication="none",
         listener_name_out_ssl_client_auth="required",
     ) as node:
         await node.create("t")

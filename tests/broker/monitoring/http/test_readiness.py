@@ -6,7 +6,7 @@ import json
 from types import SimpleNamespace
 from typing import Any
 
-from pegel_broker.monitoring.http.views import readiness
+from pegel_broker.monitoring.http.views import health, readiness
 from pegel_controller.metadata.image import PartitionState
 
 
@@ -36,6 +36,7 @@ def _ready(
         logs=None,
         is_out_of_touch=False,
         obstacle="",
+        authenticator=None,
     )
     page = readiness(parts)
     told = json.loads(page.body)
@@ -72,6 +73,7 @@ def test_lagging_replicas_count_only_if_requested() -> None:
             config=SimpleNamespace(node_id=3, topics={}),
             is_out_of_touch=False,
             obstacle="",
+            authenticator=None,
         )
         page = readiness(parts, in_sync=in_sync)
         found: dict[str, object] = json.loads(page.body)
@@ -84,3 +86,15 @@ def test_lagging_replicas_count_only_if_requested() -> None:
     in_sync, elsewhere = PartitionState((1, 2, 3), (3,), 3), PartitionState((1, 2), (1,), 1)
     added = PartitionState((1, 2, 3), (1, 2), 1, adding=(3,))
     assert told(in_sync, elsewhere, added) == {"ready": True}
+
+
+def test_probes_name_nothing_if_the_other_pages_need_a_login() -> None:
+    for cause in {"obstacle": "broker-1"}, {"search": "broker-1"}:
+        for is_guarded in False, True:
+            login = SimpleNamespace(is_required=lambda: True) if is_guarded else None
+            fields = {"obstacle": "", "search": "", "failure": "broker-1", "authenticator": login}
+            parts: Any = SimpleNamespace(
+                stopping=False, ready=False, session=None, logs=None, **fields | cause
+            )
+            for page in health(parts), readiness(parts, in_sync=True):
+                assert (page.status, b"broker-1" in page.body) == (503, not is_guarded)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import errno
+import secrets
 import sys
 
 import click
@@ -43,7 +44,8 @@ def page(
     """Show a cluster live in a browser until Ctrl-C. The page cannot change anything.
 
     It also works with Apache Kafka, but without the progress of each follower and without history,
-    which its brokers do not report. Anyone who can reach the address sees what your user may see.
+    which its brokers do not report. The printed address has a secret, which is new at each start:
+    whoever has it sees what your user may see.
 
     \b
     pegel page --bootstrap kafka.example:9092
@@ -51,6 +53,7 @@ def page(
     schemas = schemas_at(schema_registry)
     source = click.get_current_context().get_parameter_source("listen")
     may_move = source is ParameterSource.DEFAULT
+    secret = secrets.token_hex(16)
 
     async def work() -> None:
         from pegel.metrics.access import Access
@@ -68,6 +71,7 @@ def page(
             RealNetwork(),
             ThreadDiskQueue,
             schemas,
+            secret=secret,
         )
         try:
             try:
@@ -76,7 +80,8 @@ def page(
                 if not may_move or error.errno != errno.EADDRINUSE:
                     fail(f"cannot listen on {write_address(*listen)}: {error.strerror or error}")
                 host, port = await server.start(listen[0], 0)
-            echo(f"see it in a browser: http://{address_here(host, port)}/; Ctrl-C stops it")
+            url = f"http://{address_here(host, port)}/{secret}/"
+            echo(f"see it in a browser: {url}; Ctrl-C stops it")
             sys.stdout.flush()
             stopped = asyncio.Event()
             for number in ending_signals():

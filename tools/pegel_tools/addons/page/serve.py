@@ -11,6 +11,7 @@ from pegel.metrics.http import HttpServer, text_page
 from pegel.runtime import Clock, DiskQueue, Network
 from pegel_tools.addons.page.answers import answers
 from pegel_tools.addons.page.live import Live
+from pegel_tools.addons.page.secret_path import BelowSecretPath
 from pegel_tools.addons.page.shared_client import SharedClient
 from pegel_tools.addons.page.site import PageSite
 
@@ -22,10 +23,11 @@ def new_page_server(
     network: Network,
     new_queue: Callable[[str], DiskQueue],
     schemas: Schemas | None = None,
+    *,
+    secret: str,
 ) -> tuple[HttpServer, PageSite]:
-    """Close the site before the server."""
+    """Serves the page below ``/SECRET/``. Close the site before the server."""
     live = Live(open_client, clock, shows_groups=access >= Access.READ)
     site = PageSite(live, SharedClient(open_client), lambda: (access, ()), {}, answers(schemas))
-    about = text_page("the live page of a Kafka cluster: open it in a browser\n")
-    quick = {"/": lambda _request: about, "/healthz": lambda _request: text_page("ok\n")}
-    return HttpServer(network, new_queue, quick, {}, site=site), site
+    quick = {"/healthz": lambda _request: text_page("ok\n")}
+    return HttpServer(network, new_queue, quick, {}, site=BelowSecretPath(site, secret)), site

@@ -13,7 +13,7 @@ def state_refusal(config: NodeConfig, user: str | None, changes: bool) -> str:
     if user is not None or anonymous_access(config) >= needed:
         return ""
     if identifies_clients(config):
-        return "this cluster requires authentication: set http.authentication, and log in"
+        return "this cluster requires authentication: log in, as http.authentication allows"
     return (
         f"page.access does not allow this without a login: set it to {needed.name.lower()}, or set "
         "http.authentication"

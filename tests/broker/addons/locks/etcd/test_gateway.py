@@ -355,7 +355,9 @@ async def test_web_sites_cannot_use_it() -> None:
         assert "not for pages in a browser" in error["message"]
 
 
-@pytest.mark.parametrize("settings", [{"page_access": "read"}, {"users": "alice:a"}])
+@pytest.mark.parametrize(
+    "settings", [{"page_access": "read"}, {"users": "alice:a", "http_authentication": "none"}]
+)
 async def test_strangers_may_do_no_more_than_on_the_page(settings: dict[str, str]) -> None:
     async with running_gateway(**settings) as etcd:
         call = await etcd.begin("kv/put", key=b64("a"))

@@ -1,0 +1,39 @@
+"""``pegel monitor`` logs in to nodes that ask for it, with what the user already has."""
+
+import asyncio
+
+import pytest
+
+from dev.support.node import running_node
+from pegel.runtime.parsing.addresses import write_address
+from pegel.testing import LocalCluster
+from pegel_deploy.monitor import command, configuration, discovery, logins
+from pegel_deploy.monitor.processes import MonitorError, status_of
+
+
+async def test_the_users_login_is_sent_only_to_nodes_that_ask(monkeypatch):
+    for name in "PEGEL_USER", "PEGEL_PASSWORD_FILE", "PEGEL_TOKEN_FILE":
+        monkeypatch.delenv(name, raising=False)
+    async with running_node(users="alice:₹", pages=True) as node, running_node(pages=True) as other:
+        guarded, unguarded = (write_address(*each.node.addresses.http) for each in (node, other))
+        with pytest.raises(MonitorError, match="needs a login: set PEGEL_USER"):
+            await asyncio.to_thread(logins.of_nodes, [guarded])
+        monkeypatch.setenv("PEGEL_USER", "alice")
+        monkeypatch.setenv("PEGEL_PASSWORD", "wrong")
+        with pytest.raises(MonitorError, match="refuses the password of alice"):
+            await asyncio.to_thread(logins.of_nodes, [guarded])
+        monkeypatch.setenv("PEGEL_PASSWORD", "₹")
+        login = await asyncio.to_thread(logins.of_nodes, [guarded])
+        assert await asyncio.to_thread(discovery.read_brokers, guarded, login.header)
+        assert await asyncio.to_thread(logins.of_nodes, [unguarded]) is None
+
+
+@pytest.mark.process
+@pytest.mark.ci
+@pytest.mark.parametrize(("rights", "way"), [(False, "authorization:"), (True, "basic_auth:")])
+def test_the_nodes_of_pegel_up_need_no_further_step(rights, way):
+    with LocalCluster(1, arbiters=1, sasl=True, rights=rights) as cluster:
+        targets = command._local_cluster(cluster.data_dir).targets
+        assert way in configuration.prometheus_yml(targets)
+        urls = [f"http://{node}/metrics" for node in targets.nodes]
+        assert [status_of(url, targets.login.header) for url in urls] == [200, 200]
