@@ -19,6 +19,7 @@ from hypothesis import HealthCheck, settings
 import pegel.client
 from dev.install_programs import INSTALLERS, install
 from dev.support import hang_guard, process_guard, skip_guard, tiers, warm_start
+from pegel.producer import exit_code
 
 # The same examples each time unless a seed asks for new ones, and no failures on a busy machine.
 settings.register_profile(
@@ -141,3 +142,8 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
         gc.collect()
         gc.freeze()
     return (yield)
+
+
+def pytest_unconfigure() -> None:
+    """Tests lose records on purpose, which must not change the exit code of the run."""
+    exit_code.fail_after_exit_handlers = lambda: None

@@ -10,6 +10,7 @@ import warnings
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
+from datetime import datetime
 from functools import partial
 from types import TracebackType
 from typing import Any, Protocol
@@ -62,7 +63,7 @@ from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.producer import Producer
 from pegel.producer.serializers import Serializer, Serializers
 from pegel.runtime import Clock, Network
-from pegel.runtime.arguments import check_number
+from pegel.runtime.arguments import as_timeout, check_number
 from pegel.runtime.clock import RealClock
 from pegel.runtime.integers import as_int
 from pegel.runtime.network import RealNetwork
@@ -189,14 +190,13 @@ class AsyncClient:
             timeout: seconds for all of that, except for the time that ``on_revoked`` takes.
 
         Raises:
-            PegelError: a record or a commit has failed, and no other call has reported that. If
-                another exception is propagating, or after Ctrl-C, this one is only logged. A failed
-                commit is logged while any exception is being handled.
+            PegelError: a record or a commit has failed, and no other call has reported that. A
+                failed commit is only logged while an exception is being handled.
             TypeError, ValueError: an invalid ``timeout``.
         """
-        if (timeout := as_int(timeout)) is not None:
+        if (timeout := as_timeout(timeout)) is not None:
             check_number("timeout", timeout)
-        with closing("the client", timeout, logs=[Cause.INTERRUPTED]):
+        with closing("the client", timeout):
             for_records = max((one._sender.longest_wait for one in self._producers), default=0.0)
             await self._closes.run(self._close, for_records + self._cluster.options.request_timeout)
 
@@ -206,7 +206,9 @@ class AsyncClient:
         # A program may take a lock for as long as it runs, and keep no reference to it.
         while self._locks.are_held:  # noqa: ASYNC110  # only a lost lock ends this
             await asyncio.sleep(SHORT_WAIT)
-        with ending_as(Ending(Cause.INTERRUPTED)):  # nobody is there to raise an error to
+        with ending_as(
+            Ending(Cause.INTERRUPTED, only_logs=True)
+        ):  # nobody is there to raise an error to
             await self.close()
 
     async def _close(self) -> None:
@@ -272,7 +274,7 @@ class AsyncClient:
         key: bytes | None = None,
         partition: int | None = None,
         headers: Headers = (),
-        timestamp: int | None = None,
+        timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
         """Write one record with acks="all", idempotently; see ``Producer.send``."""
@@ -294,7 +296,7 @@ class AsyncClient:
         keys: Iterable[bytes | None] | None = None,
         partition: int | None = None,
         headers: Iterable[Headers] | None = None,
-        timestamps: Iterable[int] | int | None = None,
+        timestamps: Iterable[int | datetime] | int | None = None,
         timeout: float | None = None,
     ) -> SendResult:
         """Write many records with acks="all", idempotently; see ``Producer.send_many``."""
@@ -371,9 +373,9 @@ class AsyncClient:
         *topics: str | re.Pattern[str],
         group: str | None = None,
         partitions: Sequence[TopicPartition | tuple[str, int]] | None = None,
-        offset_reset: OffsetReset = "latest",
+        offset_reset: OffsetReset | None = None,
         commit: CommitMode = "batch",
-        isolation: IsolationLevel = "read_uncommitted",
+        isolation: IsolationLevel = "read_committed",
         group_protocol: GroupProtocol = "auto",
         assignors: Sequence[AssignorName] | None = None,
         instance_id: str | None = None,
@@ -401,8 +403,9 @@ class AsyncClient:
 
         With ``group`` and topics, the consumer shares their partitions with the other members of
         the group and starts from the committed offsets. With ``group`` and partitions, it only
-        stores their offsets in the group. Otherwise, or if the group has no committed offset, it
-        starts according to ``offset_reset``, unless you ``seek``.
+        stores their offsets in the group. Where the group has no offset, it starts at the oldest
+        record. Without a group, it reads what is written from now on. ``offset_reset`` and ``seek``
+        choose other starts.
 
         Args:
             on_assigned, on_revoked, on_lost: called with the partitions that were assigned, that
@@ -495,13 +498,14 @@ class AsyncClient:
     ) -> Queue:
         """Use topics as a work queue, which any number of workers share; see ``Queue``.
 
-        A new group gets the jobs that are written from then on, unless its config
-        ``share.auto.offset.reset`` says otherwise. The worker logs a warning if that skips any.
+        A new group begins with the oldest job, and gets no jobs of aborted transactions, unless its
+        settings say otherwise.
 
         Args:
             prefetch: how many jobs to take at a time. Prefetched jobs wait for the current job to
                 finish, even if other workers are idle.
-            dead_letters: a topic for jobs that are rejected, or that failed ``attempts`` times.
+            dead_letters: an existing topic for jobs that are rejected, or that failed ``attempts``
+                times. The default is ``dlq.GROUP``, which is created when it is needed.
             attempts: how often a job is tried. The default and maximum is one less than the group's
                 ``share.delivery.count.limit`` (5), at which brokers give up on a job.
 
@@ -539,8 +543,8 @@ class AsyncClient:
 
         A job is done when the handler returns. If the handler raises, takes too long or calls
         ``job.release()``, the job is tried again after a pause, and other jobs continue meanwhile.
-        After the last attempt or ``job.reject()`` the job is given up. A new group begins with the
-        oldest job.
+        After the last attempt or ``job.reject()`` the job becomes a dead letter. A new group begins
+        with the oldest job.
 
         On SIGTERM, if the main thread is in this call, the jobs in progress are finished and the
         call returns. Ctrl-C or a cancellation returns them to the queue.
@@ -556,7 +560,8 @@ class AsyncClient:
             timeout: seconds after which an attempt has failed. A child process is killed then, and
                 a task is cancelled. A thread keeps running, and the job is done if the handler
                 eventually returns.
-            dead_letters: an existing topic for the jobs that are given up.
+            dead_letters: an existing topic for the jobs that are given up. The default is
+                ``dlq.GROUP``, which is created when it is needed.
             prefetch: fetch this many jobs at a time, even if fewer can start.
             value_deserializer: converts ``job.value``. If it fails, the job is given up at once.
             stop: an event of ``threading`` or ``asyncio`` that has the effect of SIGTERM.
@@ -595,7 +600,7 @@ class AsyncClient:
                 raised; 0 means no waiting. By default there is no limit.
         """
         self._check_open()
-        return self._locks.lock(name, ttl=as_int(ttl), timeout=as_int(timeout))
+        return self._locks.lock(name, ttl=as_int(ttl), timeout=as_timeout(timeout))
 
     def election(
         self,
@@ -613,7 +618,7 @@ class AsyncClient:
             ttl, timeout: as for ``lock``.
         """
         self._check_open()
-        return self._locks.election(name, me=me, ttl=as_int(ttl), timeout=as_int(timeout))
+        return self._locks.election(name, me=me, ttl=as_int(ttl), timeout=as_timeout(timeout))
 
     def _member_heartbeats(self) -> HeartbeatRunner:
         if self._heartbeat_runner is None:

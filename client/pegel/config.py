@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import re
-import warnings
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Literal, get_args
@@ -286,10 +285,10 @@ class ConsumerOptions:
 
     Attributes:
         offset_reset: where to start without a committed offset, and where to continue if a position
-            is not in the log: at the first record, at the end, or nowhere (an error). With
-            "latest", a group still reads new partitions from their beginning, and skips only the
-            records that have been deleted.
-        isolation: "read_committed" skips records of aborted and open transactions.
+            is not in the log: at the first record, at the end, or nowhere (an error). The default
+            is "earliest" with a group, and "latest" without one. With "latest", new partitions are
+            still read from their beginning, and a group skips only records that have been deleted.
+        isolation: "read_committed" leaves out aborted transactions, and waits for open ones to end.
         max_wait: seconds for which a broker may delay a fetch response with less than
             ``min_bytes``.
         min_bytes: a fetch with at least this much data is answered immediately.
@@ -323,8 +322,8 @@ class ConsumerOptions:
             waits for it. A reader that takes longer loses its partitions to the other members.
     """
 
-    offset_reset: OffsetReset = "latest"
-    isolation: IsolationLevel = "read_uncommitted"
+    offset_reset: OffsetReset | None = None
+    isolation: IsolationLevel = "read_committed"
     max_wait: float = 0.5
     min_bytes: int = 1
     fetch_bytes: int = 16 * 1024 * 1024
@@ -350,6 +349,8 @@ class ConsumerOptions:
         )
         _check_times(self, "heartbeat_interval")
         self._check_group()
+        if self.offset_reset is None:
+            object.__setattr__(self, "offset_reset", "earliest" if self.group else "latest")
         if self.offset_reset not in {"earliest", "latest", "none"}:
             raise ValueError(
                 f"offset_reset must be earliest, latest or none, not {self.offset_reset!r}"
@@ -396,13 +397,10 @@ class ConsumerOptions:
                 raise ValueError('the assignor "uniform" needs group_protocol="consumer"')
             return
         if self.assignors is not DEFAULT_ASSIGNORS and self.assignors not in _BROKERS_ASSIGNORS:
-            problem = (
+            raise ValueError(
                 'with group_protocol="consumer", brokers assign the partitions: assignors must '
                 f'be ("uniform",) or ("range",), not {self.assignors!r}'
             )
-            if self.assignors != DEFAULT_ASSIGNORS:
-                raise ValueError(problem)
-            warnings.warn(f"{problem}, which is ignored", stacklevel=6)
         if self.session_timeout != _SESSION_TIMEOUT:
             raise ValueError(
                 'with group_protocol="consumer", the brokers\' setting '

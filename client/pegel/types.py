@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, fields
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, SupportsIndex, cast, overload
 
 from pegel.protocol.record_batch import RecordColumns
@@ -96,7 +97,7 @@ class ProducerRecord(Generic[K, V]):
     key: K | None = None
     partition: int | None = None
     headers: Headers = ()
-    timestamp: int | None = None
+    timestamp: int | datetime | None = None
 
 
 @dataclass(frozen=True, slots=True)

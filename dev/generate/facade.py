@@ -64,7 +64,8 @@ FACADES = (
     Facade(
         "addons/queues/sync.py", "Queue", "addons.queues.queue.Queue", ("addons/queues/queue.py",),
         "Jobs for one worker",
-        "from collections.abc import Iterator\nfrom pegel.addons.queues.loop import JobIterator\n",
+        "from collections.abc import Iterator\n"
+        "from pegel.addons.queues.iterators import BY_HAND, JobIterator\n",
     ),
     Facade(
         "addons/locks/sync/loss.py", "Loss", "addons.locks.ownership.Loss",
@@ -164,7 +165,7 @@ BODIES = {
             key: K | None = None,
             partition: int | None = None,
             headers: Headers = (),
-            timestamp: int | None = None,
+            timestamp: int | datetime | None = None,
             on_delivery: OnDelivery | None = None,
         ) -> Pending[RecordMetadata]:
             DOC
@@ -262,9 +263,9 @@ BODIES = {
     "Queue.__anext__": '''
         def __next__(self) -> Job:
             DOC
-            return self._next_job(Loop())
+            return self._next_job(BY_HAND)
 
-        def _next_job(self, loop: Loop) -> Job:
+        def _next_job(self, loop: object) -> Job:
             async def release(job: Job) -> None:
                 job.release()
 
@@ -277,7 +278,7 @@ BODIES = {
         def close(self) -> None:
             DOC
             if not self._portal.foreign:
-                self._portal.call_closing(self._inner._close_after(sys.exception()))
+                self._portal.call_closing(self._inner.close())
     ''',
     # What an owner has is read here: the news of its loss must not wait for another thread.
     "Loss.is_set": '''

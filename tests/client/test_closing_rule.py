@@ -1,7 +1,4 @@
-"""The rule for closing as one table: what is pending, how the block ends, whether brokers answer.
-
-``test_closing_table.py`` has more about records, with brokers that are slow or come back.
-"""
+"""The rule for closing as a table: what is pending, how the block ends, whether brokers answer."""
 
 from __future__ import annotations
 
@@ -95,7 +92,10 @@ class Job(Pending):
         taking = asyncio.create_task(anext(self.part))
         await asyncio.sleep(10.0)
         await self.client.send(self.name, b"job")
-        await taking
+        self.job = await taking
+
+    async def make_pending(self):
+        self.job.accept()
 
     def duration(self, seconds):
         """After it has given up on the job, a queue may try for 5 seconds to leave its group."""

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from contextlib import aclosing, asynccontextmanager, closing, suppress
-from types import SimpleNamespace
+from contextlib import asynccontextmanager, suppress
 
 import pytest
 
 import pegel
 from dev.support.tiers import marked
-from pegel.cluster.ending import cause_of, current_ending
+from pegel.cluster.ending import cause_of
 from pegel.cluster.patience import Cause
 from tests.client.consumer.simulated import protocols, read, simulated
 
@@ -137,7 +136,7 @@ async def test_a_consumer_with_a_timeout_only_logs_its_last_commit(site, caplog)
 @simulated
 async def test_a_queue_raises_if_its_last_job_is_not_confirmed(site):
     queue = site.client.queue("orders", group="workers")
-    await _taken_job(site, queue)
+    (await _taken_job(site, queue)).accept()
     await _down_for(site, None)
     with pytest.raises(pegel.PegelError, match="did not confirm 1 finished job"):
         await queue.close()
@@ -317,7 +316,7 @@ async def test_a_cancelled_wait_does_not_hide_the_other_records_of_its_batch(sit
 
 
 @simulated
-async def test_closing_the_client_after_ctrl_c_logs_its_losses(site, caplog):
+async def test_closing_the_client_after_ctrl_c_raises_its_losses(site):
     client = site.new_client()
     producer = client.producer()
     await producer.send("orders", b"first")
@@ -326,8 +325,8 @@ async def test_closing_the_client_after_ctrl_c_logs_its_losses(site, caplog):
     try:
         raise KeyboardInterrupt
     except KeyboardInterrupt:
-        await client.close()
-    assert "1 record that nobody awaited" in caplog.text
+        with pytest.raises(pegel.ClosedError, match="1 record that nobody awaited"):
+            await client.close()
 
 
 @simulated
@@ -339,111 +338,6 @@ async def test_a_call_that_found_the_buffer_full_is_not_waited_for(site):
             await producer.send_many("orders", [bytes(900)] * 10, timeout=1.0)
         with pytest.raises(pegel.ClosedError, match="3 records"):
             await producer.close()
-
-
-def test_only_an_exception_that_propagates_keeps_closing_from_raising():
-    seen = []
-
-    def look():
-        seen.append(current_ending().only_logs)
-
-    def handled():
-        try:
-            raise LookupError
-        except LookupError:
-            look()
-
-    def raised_again():
-        try:
-            raise LookupError
-        except LookupError:
-            look()
-            raise
-
-    def in_finally():
-        try:
-            raise LookupError
-        finally:
-            look()
-
-    def in_a_block():
-        with closing(SimpleNamespace(close=look)):
-            raise LookupError
-
-    for program in look, handled, raised_again, in_finally, in_a_block:
-        with suppress(LookupError):
-            program()
-    assert seen == [False, False, True, True, True]
-
-
-def test_nested_blocks_do_not_decide_whether_an_exception_propagates():
-    seen = []
-
-    def look():
-        seen.append(current_ending().only_logs)
-
-    def handled():
-        try:
-            raise LookupError
-        except LookupError:
-            for _ in range(2):
-                with suppress(OSError):
-                    look()
-
-    def in_finally():
-        try:
-            raise LookupError
-        finally:
-            look()
-            try:
-                int("x")
-            except ValueError:
-                seen.append("tidied")
-            look()
-
-    handled()
-    with suppress(LookupError):
-        in_finally()
-    assert seen == [False, False, True, "tidied", True]
-
-
-@pytest.mark.parametrize(
-    ("rest", "is_certain"),
-    [
-        ("if last_try: raise", False),
-        ("if not last_try: return\n        raise", False),
-        ("assert not last_try", False),
-        ("raise SystemExit(0)", False),
-        ("while True: int('x')", False),
-        ("if last_try: print()\n        raise", True),
-    ],
-)
-def test_an_exception_propagates_only_if_every_path_raises_it(rest, is_certain):
-    source = f"""def program(last_try):
-    try:
-        raise LookupError
-    except LookupError:
-        look()
-        {rest}"""
-    seen = []
-    names = {"look": lambda: seen.append(current_ending())}
-    exec(source, names)
-    with suppress(LookupError, ValueError, SystemExit):
-        names["program"](last_try=False)
-    assert seen[0].only_logs == is_certain
-
-
-async def test_an_exception_propagates_from_an_asynchronous_block():
-    seen = []
-
-    async def look():
-        await asyncio.sleep(0)
-        seen.append(current_ending().only_logs)
-
-    with suppress(LookupError):
-        async with aclosing(SimpleNamespace(aclose=look)):
-            raise LookupError
-    assert seen == [True]
 
 
 def test_what_counts_as_a_failure():

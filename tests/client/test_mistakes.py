@@ -64,7 +64,7 @@ def test_a_callback_that_is_not_callable() -> None:
 
 def test_an_object_as_a_value() -> None:
     with pytest.raises(TypeError, match=r"a value must be bytes, not dict; convert it"):
-        record_size({"euros": 10}, None, (), None)  # type: ignore[arg-type]
+        record_size({"euros": 10}, None, ())  # type: ignore[arg-type]
 
 
 def test_options_that_are_a_dict() -> None:

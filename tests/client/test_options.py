@@ -35,9 +35,8 @@ def test_what_the_consumer_protocol_would_ignore(options: dict[str, Any], proble
 
 def test_assignors_that_fit_the_protocol() -> None:
     sticky = ("cooperative-sticky",)
-    with pytest.warns(UserWarning, match="brokers assign the partitions: .* is ignored"):
-        ignored = ConsumerOptions(group="g", group_protocol="consumer", assignors=sticky)
-    assert ignored.server_assignor is None
+    with pytest.raises(ValueError, match="brokers assign the partitions"):
+        ConsumerOptions(group="g", group_protocol="consumer", assignors=sticky)
     ranged = ConsumerOptions(group="g", group_protocol="consumer", assignors=("range",))
     assert ranged.server_assignor == "range"
     assert ConsumerOptions(group="g", group_protocol="consumer").server_assignor is None

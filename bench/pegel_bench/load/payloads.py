@@ -5,14 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 from pegel.errors import PegelError
+from pegel.runtime.parsing.line_files import compression_of
 from pegel.runtime.untrusted_text import Utf8Stream
 
-_ARCHIVES = {
-    b"\x1f\x8b\x08": "gzip",
-    b"PK\x03\x04": "ZIP",
-    b"\x28\xb5\x2f\xfd": "Zstandard",
-    b"\xfd7zXZ": "xz",
-}
 # The first line of indented JSON, and the filter with which jq prints one value in each line.
 _JSON_OPENINGS = {b"{": ".", b"[": ".[]", b"[{": ".[]"}
 
@@ -27,9 +22,8 @@ def payloads_in(path: str) -> list[bytes]:
     if not Path(path).is_file():
         raise PegelError(f"{path} must be a regular file, because each measurement reads it again")
     data = Path(path).read_bytes()
-    for start, kind in _ARCHIVES.items():
-        if data.startswith(start):
-            raise PegelError(f"{path} is compressed with {kind}: give a plain file of lines")
+    if kind := compression_of(data):
+        raise PegelError(f"{path} is compressed with {kind}: give a plain file of lines")
     text = Utf8Stream()
     try:
         data = text.feed(data) + text.feed(b"")

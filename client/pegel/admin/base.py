@@ -21,6 +21,7 @@ from pegel.errors import (
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
+from pegel.runtime.arguments import as_timeout
 from pegel.runtime.integers import taking_ints
 
 M = TypeVar("M", bound=Message)
@@ -90,7 +91,7 @@ class AdminBase:
         self._finds_controller = False
 
     def _timeout(self, timeout: float | None) -> float:
-        return self._cluster.options.request_timeout if timeout is None else timeout
+        return self._cluster.options.request_timeout if timeout is None else as_timeout(timeout)
 
     async def _without_leader(self, name: str, timeout: float | None) -> set[int]:
         """The topic's partitions without a leader; none if the user cannot see the topic."""

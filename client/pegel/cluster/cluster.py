@@ -13,6 +13,7 @@ from pegel.cluster.network.backoff import retry_pause
 from pegel.cluster.network.connection import NEVER_LATE
 from pegel.cluster.network.hedge import ask_hedged
 from pegel.cluster.network.pool import CONTROL, ConnectionPool, Endpoint
+from pegel.cluster.outbox import Outbox
 from pegel.config import ClientOptions
 from pegel.errors import (
     EncryptionError,
@@ -56,6 +57,7 @@ class Cluster:
         self.network = network  # encrypted if ``options.tls`` says so
         self.pool = ConnectionPool(network, clock, rng, options)
         self.metadata = Metadata(bootstrap, self.pool, clock, rng, options, known_brokers)
+        self.outbox = Outbox()
 
     async def ask_any(
         self,

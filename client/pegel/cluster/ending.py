@@ -1,23 +1,19 @@
 """Finds out how the program ends, waits as ``patience`` says, and reports what closing gives up.
 
-Closing raises each failure that the program has not received yet. If the program's own exception
-is certain to propagate, the failure is logged instead.
+Closing raises each failure that the program has not received yet. If a ``with`` block is already
+raising, the failure is logged and added to that exception as a note.
 """
 
 from __future__ import annotations
 
 import asyncio
-import dis
 import logging
 import sys
-from bisect import bisect_right
 from collections.abc import Awaitable, Callable, Container, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from dataclasses import replace
-from functools import partial
 from math import inf
-from types import CodeType
 
 from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.patience import Cause, Ending
@@ -36,8 +32,6 @@ _FINISHED = Ending()
 # While the program handles an exception, a commit or a job's acknowledgement that closing gives up
 # is only logged. Nothing is lost, because the records are delivered again.
 AFTER_ANY_EXCEPTION = (Cause.FAILED, Cause.INTERRUPTED)
-# The instructions of an ``await``, up to those at which its frame can be found.
-_AWAITING = {"GET_AWAITABLE", "LOAD_CONST", "SEND", "YIELD_VALUE", "RESUME"}
 
 # Carries the caller's state to the tasks, and to the thread, that close things on its behalf.
 callers_ending: ContextVar[Ending | None] = ContextVar("callers_ending", default=None)
@@ -56,47 +50,13 @@ def current_ending() -> Ending:
     """Return what the caller's state would mean for a call of ``close``.
 
     The exception that is being handled may have nothing to do with that call. So it shortens only
-    a wait without progress, and the loss is raised unless that would replace the exception.
+    a wait without progress, and a loss is still raised.
     """
     if (known := callers_ending.get()) is not None:
         return known
     if (error := sys.exception()) is None:
         return _FINISHED
-    propagates = None
-    if (trace := error.__traceback__) is not None:
-        propagates = partial(_raises_again, trace.tb_frame.f_code, trace.tb_frame.f_lasti)
-    return Ending(cause_of(error), has_exception=True, propagates=propagates)
-
-
-def _raises_again(code: CodeType, position: int) -> bool:
-    """Whether the handler at ``position`` exits a ``with`` block, or re-raises on every path.
-
-    The search follows jumps, and so passes over the handlers of nested ``try`` and ``with`` blocks.
-    """
-    instructions = list(dis.get_instructions(code))
-    offsets = [instruction.offset for instruction in instructions]
-    start = call = bisect_right(offsets, position) - 1
-    while instructions[call].opname in _AWAITING:
-        call -= 1
-    if instructions[call].opname == "WITH_EXCEPT_START":
-        return True
-    pending, seen, raises = [start], {len(instructions)}, False
-    while pending:
-        if (number := pending.pop()) in seen:
-            continue
-        seen.add(number)
-        instruction, name = instructions[number], instructions[number].opname
-        if name == "RERAISE" or (name == "RAISE_VARARGS" and not instruction.arg):
-            raises = True
-            continue
-        # Another exception may report success, as ``SystemExit(0)`` does.
-        if name.startswith(("POP_EXCEPT", "RAISE_VARARGS", "RETURN_")):
-            return False
-        if instruction.opcode in dis.hasjrel:
-            pending.append(offsets.index(instruction.argval))
-        if not name.startswith(("JUMP_FORWARD", "JUMP_BACKWARD")):
-            pending.append(number + 1)
-    return raises
+    return Ending(cause_of(error), has_exception=True)
 
 
 def ending_as(ending: Ending) -> AbstractContextManager[None]:
@@ -112,7 +72,7 @@ def closing(
     *,
     logs: Container[Cause] = (),
 ) -> Iterator[None]:
-    """A block that closes ``what``; logs its failure if the program's exception has to propagate.
+    """A block that closes ``what``; logs its failure if a ``with`` block is already raising.
 
     Args:
         timeout: seconds for all that is closed within the block.
@@ -124,7 +84,7 @@ def closing(
     if timeout is not None:
         deadline = asyncio.get_running_loop().time() + within_deadline(timeout)
     try:
-        with ending_as(replace(ending, propagates=None, deadline=deadline)), cancelled_once():
+        with ending_as(replace(ending, only_logs=False, deadline=deadline)), cancelled_once():
             yield
     except PegelError as failure:
         if ending.cause not in logs and not ending.only_logs:
@@ -144,7 +104,7 @@ async def leave_block(
     ending = Ending(
         cause,
         has_exception=outer.has_exception or error is not None,
-        propagates=lambda: True,
+        only_logs=cause is not Cause.FINISHED,
         deadline=outer.deadline,
     )
     with ending_as(ending), closing(what, error=error):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
@@ -110,6 +110,17 @@ async def list_offsets(
         await asyncio.sleep(min(left, cluster.retry_pause(attempts)))
         attempts += 1
     return found
+
+
+async def find_stable_ends(
+    cluster: Cluster, partitions: Iterable[TopicPartition], timeout: float
+) -> tuple[dict[TopicPartition, int], list[TopicPartition]]:
+    """Return the last stable offsets, and the partitions in which a transaction is open there."""
+    times = dict.fromkeys(partitions, LATEST)
+    # In this order, a record that is written between the two requests does not look held back.
+    written = await find_offsets(cluster, times, timeout=timeout)
+    stable = await find_offsets(cluster, times, timeout=timeout, isolation_level=1)
+    return stable, [tp for tp in times if stable[tp] < written[tp]]
 
 
 async def find_offsets(

@@ -7,7 +7,6 @@ nothing, it waits that long only for work that the program still counts on, and 
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
 from enum import Enum, auto
 from math import inf
@@ -32,8 +31,7 @@ class Ending:
 
     Attributes:
         has_exception: an exception is being handled, even one that is no failure.
-        propagates: returns whether the program's exception is certain to propagate. Finding that
-            out takes time, so it is left until there is a failure to report.
+        only_logs: a ``with`` block is raising, and closing must not replace its exception.
         deadline: the time at which an explicit timeout expires.
         interrupted_max: seconds for which closing goes on after an interruption.
         silence_max: seconds without progress after which closing gives up any work.
@@ -41,16 +39,10 @@ class Ending:
 
     cause: Cause = Cause.FINISHED
     has_exception: bool = False
-    propagates: Callable[[], bool] | None = None
+    only_logs: bool = False
     deadline: float | None = None
     interrupted_max: float = SHORT_WAIT
     silence_max: float = inf
-
-    @property
-    def only_logs(self) -> bool:
-        """Whether closing must not raise an error, which would replace the program's own."""
-        is_failing = self.cause is not Cause.FINISHED
-        return is_failing and self.propagates is not None and self.propagates()
 
     def give_up_at(
         self, *, began: float, progress_at: float, timeout: float, is_counted_on: bool

@@ -42,7 +42,7 @@ from pegel.errors import (
     RequestTimeoutError,
 )
 from pegel.metrics import clients
-from pegel.runtime.arguments import check_time_left, created_by
+from pegel.runtime.arguments import as_timeout, created_by
 from pegel.runtime.integers import as_int
 from pegel.runtime.parsing.times import to_milliseconds
 from pegel.runtime.plurals import span
@@ -111,7 +111,6 @@ class Consumer(Generic[K, V]):
         self._closes = OverlappingCloses(
             "the consumer", has_writes=False, has_callbacks=self._has_hooks
         )
-        self._warned_of: set[str] = set()
 
     # -- starting and ending
 
@@ -130,7 +129,7 @@ class Consumer(Generic[K, V]):
     async def start(self) -> None:
         """Look up the topics and join the group. Fetching starts when records are first awaited.
 
-        With ``offset_reset="latest"``, the records that are written from now on are read.
+        Without a group, the records that are written from now on are read.
 
         Raises:
             TopicNotFoundError, ConnectionFailedError, ValueError: a partition that does not exist.
@@ -171,8 +170,7 @@ class Consumer(Generic[K, V]):
             PegelError: what has been processed could not be committed. If the reason is a
                 rebalance, or an exception is being handled, that is only logged.
         """
-        timeout = as_int(timeout)
-        check_time_left("timeout", timeout)
+        timeout = as_timeout(timeout)
         self._on_closing()
         with closing("the consumer", logs=AFTER_ANY_EXCEPTION):
             close = partial(self._close, timeout)
@@ -215,7 +213,7 @@ class Consumer(Generic[K, V]):
             RequestTimeoutError: the rebalance was not complete within ``timeout`` seconds.
             GroupError, PegelError: the rebalance cannot complete.
         """
-        timeout = as_int(timeout)
+        timeout = as_timeout(timeout)
         ends = _deadline(timeout)
         running = await self._started(timeout)
         if isinstance(running.group, GroupSession):
@@ -425,9 +423,11 @@ class Consumer(Generic[K, V]):
     async def end_offsets(self) -> dict[TopicPartition, int]:
         """Offset after the last readable record in each assigned partition.
 
-        A new member of a group first waits for its partitions.
+        A new member of a group first waits for its partitions. If an open transaction holds back
+        later records, the result is its first offset, and a warning is logged.
         """
-        return await self._offsets_at(LATEST)
+        running = await self._started()
+        return await running.seeker.readable_ends(await self._assigned())
 
     async def offsets_at(self, timestamp: int | datetime) -> dict[TopicPartition, int]:
         """Return each assigned partition's first offset at or after ``timestamp``.
@@ -447,10 +447,10 @@ class Consumer(Generic[K, V]):
         has revoked are ignored. To pause all partitions, call ``pause(*consumer.assignment)``.
 
         Raises:
-            KeyError: a partition that is not assigned.
+            KeyError: a partition that is not assigned. ValueError: no partitions.
         """
-        if not partitions:
-            self._warn_of_no_partitions("pause")
+        if not partitions and self._subscription.states:
+            raise _no_partitions("pause")
         for state in self._still_assigned(partitions):
             state.paused = True
             self._progress.interrupt(state)
@@ -461,11 +461,10 @@ class Consumer(Generic[K, V]):
         Partitions that the group has revoked are ignored.
 
         Raises:
-            KeyError: a partition that is not assigned.
+            KeyError: a partition that is not assigned. ValueError: no partitions.
         """
-        states = self._subscription.states.values()
-        if not partitions and states and all(state.paused for state in states):
-            self._warn_of_no_partitions("resume")
+        if not partitions and any(state.paused for state in self._subscription.states.values()):
+            raise _no_partitions("resume")
         for state in self._still_assigned(partitions):
             state.paused, state.stopped = False, None
             if self._running is not None:
@@ -508,7 +507,7 @@ class Consumer(Generic[K, V]):
         return await self._started(timeout)
 
     async def _start(self, timeout: float | None) -> None:
-        metadata, choice, timeout = self._cluster.metadata, self._choice, as_int(timeout)
+        metadata, choice, timeout = self._cluster.metadata, self._choice, as_timeout(timeout)
         wait = self._lifecycle.timeout(timeout)
         ends = asyncio.get_running_loop().time() + wait
         partitions = await choice.find_partitions(wait)
@@ -543,7 +542,7 @@ class Consumer(Generic[K, V]):
             deserializers=self._deserializers,
             transaction_wait=self._transaction_wait,
             keep=self._keep,
-            starts=origin.starts,
+            ends=origin.ends,
         )
         metadata.listen(self._on_metadata)
         choice.follow(partitions, watch)
@@ -640,17 +639,6 @@ class Consumer(Generic[K, V]):
             raise KeyError(f"{tp} is not assigned to this consumer{advice}")
         return state
 
-    def _warn_of_no_partitions(self, method: str) -> None:
-        """Warn once. "None" cannot mean "all", because programs pass lists that may be empty."""
-        if method not in self._warned_of:
-            self._warned_of.add(method)
-            _log.warning(
-                "%s() without partitions does nothing; for all of them, call "
-                "%s(*consumer.assignment)",
-                method,
-                method,
-            )
-
     # -- internal: for the client, its producers, and interceptors
 
     @property
@@ -723,4 +711,12 @@ class Consumer(Generic[K, V]):
 
 
 def _deadline(timeout: float | None) -> float | None:
-    return None if timeout is None else asyncio.get_running_loop().time() + as_int(timeout)
+    return None if timeout is None else asyncio.get_running_loop().time() + as_timeout(timeout)
+
+
+def _no_partitions(method: str) -> ValueError:
+    """No partitions cannot mean all of them, because programs pass lists that may be empty."""
+    return ValueError(
+        f"{method}() needs partitions: for all of them, call {method}(*consumer.assignment); if "
+        "your list may be empty, call it only when it is not"
+    )

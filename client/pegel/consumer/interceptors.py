@@ -8,7 +8,6 @@ from typing import Any, Generic
 
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.coordinator import Coordinator
-from pegel.consumer.commits.beginning import without_notes
 from pegel.consumer.commits.topic_ids import TopicIds
 from pegel.consumer.consumer import Consumer
 from pegel.consumer.members.classic_heartbeats import Identity
@@ -115,6 +114,6 @@ class InterceptedConsumer(Consumer[K, V]):
         await super()._keep(coordinator, offsets, who, timeout, ids)
         for one in self._interceptors:
             try:
-                one.on_commit(without_notes(offsets))
+                one.on_commit(dict(offsets))
             except Exception:
                 _log.exception("on_commit of %r failed", one)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from pegel.errors import ClosedError
-from pegel.runtime.integers import as_int
+from pegel.runtime.arguments import as_timeout
 
 
 @dataclass(slots=True)
@@ -29,4 +29,4 @@ class Lifecycle:
 
     def timeout(self, given: float | None) -> float:
         """Return the timeout that the program has given, or else the default."""
-        return self.request_timeout if given is None else as_int(given)
+        return self.request_timeout if given is None else as_timeout(given)

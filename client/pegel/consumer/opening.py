@@ -9,10 +9,11 @@ from typing import NamedTuple
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
+from pegel.cluster.list_offsets import LATEST
 from pegel.config import ConsumerOptions
+from pegel.consumer.commits.latest import Ends, look_up_ends
 from pegel.consumer.commits.offsets import fetch_offsets
-from pegel.consumer.commits.starts import StartPoints, find_start_points
-from pegel.consumer.topics import Topics
+from pegel.consumer.topics import Topics, find_topics
 from pegel.errors import ClosedError, PegelError
 from pegel.runtime.timeouts import end_tasks
 from pegel.types import CommittedOffset, TopicPartition
@@ -26,11 +27,11 @@ class Origin(NamedTuple):
 
     Attributes:
         committed: the group's offsets of the partitions that the program has chosen.
-        starts: for ``offset_reset="latest"``.
+        ends: for ``offset_reset="latest"``.
     """
 
     committed: dict[TopicPartition, CommittedOffset]
-    starts: StartPoints | None
+    ends: Ends | None
 
 
 class Opening:
@@ -72,20 +73,26 @@ class Opening:
             with suppress(PegelError):
                 await cluster.metadata.refresh(timeout=min(timeout, _REFRESH_SECONDS))
         committed: dict[TopicPartition, CommittedOffset] = {}
-        if options.group is not None and options.commit == "none":
-            if topics:  # such a member would go back to these starts with every rebalance
-                return Origin(committed, None)
-        elif options.group is not None and not topics:
+        if options.group is not None and options.commit != "none" and not topics:
             coordinator = Coordinator(cluster, options.group, needs="read")
             committed = await fetch_offsets(coordinator, partitions, timeout=timeout)
         if options.offset_reset != "latest":
             return Origin(committed, None)
-        starts = await find_start_points(
-            cluster,
-            topics,
-            [tp for tp in partitions if tp not in committed or not committed[tp].metadata],
-            isolation_level=options.isolation_level,
-            timeout=timeout,
-        )
-        starts.on_earlier_offsets(committed)
-        return Origin(committed, starts)
+        if topics.patterns:
+            partitions = await self._matching(topics)
+        if options.group is not None and options.commit == "none" and topics:
+            # Such a member would go back to the ends of this moment with every rebalance.
+            ends = dict.fromkeys(partitions, LATEST)
+        else:
+            unread = [tp for tp in partitions if tp not in committed]
+            ends = await look_up_ends(cluster, unread, isolation_level=options.isolation_level)
+        return Origin(committed, Ends(topics, ends, cluster.metadata.view))
+
+    async def _matching(self, topics: Topics) -> list[TopicPartition]:
+        """Return all partitions of a subscription with patterns. Raises PegelError."""
+        metadata, timeout = self._cluster.metadata, self._cluster.options.request_timeout
+        names = await find_topics(self._cluster, topics, timeout)
+        metadata.want(names)
+        await metadata.refresh(timeout=timeout)
+        known = [metadata.view.topics[name] for name in names if name in metadata.view.topics]
+        return [TopicPartition(t.name, p.index) for t in known for p in t.partitions]

@@ -125,6 +125,8 @@ class Poller(Generic[K, V]):
         if group is not None:
             group.offsets.note_processed()
             group.came_back()
+            if not self._lifecycle.is_stopped:
+                group.offsets.gate.on_reading()
         batch = None
         try:
             while True:
@@ -145,6 +147,7 @@ class Poller(Generic[K, V]):
             raise
         finally:
             if group is not None:
+                group.offsets.gate.is_reading = False
                 group.went_away(busy=batch is not None)
         return batch
 

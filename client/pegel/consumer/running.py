@@ -15,8 +15,8 @@ from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.choice import Choice
 from pegel.consumer.commits.group_offsets import GroupOffsets
+from pegel.consumer.commits.latest import Ends
 from pegel.consumer.commits.offsets import Keep
-from pegel.consumer.commits.starts import StartPoints
 from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.consumer.group.hooks import RebalanceCallbacks
 from pegel.consumer.group.session import GroupSession
@@ -39,7 +39,7 @@ class RunningConsumer(Generic[K, V]):
 
     Args:
         keep: commits offsets, except those of transactions.
-        starts: for ``offset_reset="latest"``.
+        ends: for ``offset_reset="latest"``.
 
     Attributes:
         group: ``None`` only for a consumer without a group id.
@@ -61,7 +61,7 @@ class RunningConsumer(Generic[K, V]):
         deserializers: Deserializers[K, V] | None,
         transaction_wait: Callable[[], float],
         keep: Keep,
-        starts: StartPoints | None,
+        ends: Ends | None,
     ) -> None:
         self._lifecycle, self._choice, self._subscription = lifecycle, choice, subscription
         self.is_leaving = False
@@ -76,7 +76,7 @@ class RunningConsumer(Generic[K, V]):
             subscription=subscription,
             progress=progress,
             fetcher=fetcher,
-            starts=starts,
+            ends=ends,
             transaction_wait=transaction_wait,
         )
         self.group: GroupSession | StandaloneGroup | None = None
@@ -137,11 +137,11 @@ class RunningConsumer(Generic[K, V]):
         states = self._subscription.states
         if isinstance(self.group, StandaloneGroup):
             await self.group.offsets.start_at(list(states.values()), origin.committed, timeout)
-        elif self.group is None and origin.starts is not None:
+        elif self.group is None and origin.ends is not None:
             for tp, state in states.items():
                 if state.position != UNKNOWN:
                     continue
-                if (start := origin.starts.start(tp)) in {EARLIEST, LATEST}:
+                if (start := origin.ends.start(tp)) in {EARLIEST, LATEST}:
                     state.request_reset(start)
                 else:
                     state.seek(start)

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import SupportsIndex
 
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.list_offsets import find_offsets
+from pegel.cluster.list_offsets import LATEST, find_offsets, find_stable_ends
 from pegel.consumer.commits.group_offsets import GroupOffsets
 from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.consumer.lifecycle import Lifecycle
@@ -53,9 +53,9 @@ class Seeker:
         """Continue reading from ``offset``."""
         tp = state.topic_partition
         if self._offsets is not None:
-            if (finished := self._progress.on_seek(state, offset)) is not None:
+            finished = self._progress.on_seek(state, offset)
+            if finished is not None:
                 self._offsets.on_processed(tp, finished)
-            self._offsets.on_seek(tp, offset)
         state.seek(offset)
         self._buffer.drop_stale()
         self._fetcher.hasten(tp)
@@ -90,3 +90,16 @@ class Seeker:
             timeout=self._lifecycle.request_timeout,
             isolation_level=self._isolation_level,
         )
+
+    async def readable_ends(
+        self, partitions: Sequence[TopicPartition]
+    ) -> dict[TopicPartition, int]:
+        """Ask for the ends, and warn of those that are only where an open transaction begins."""
+        if not self._isolation_level:
+            return await self.offsets_at(LATEST, partitions)
+        ends, held = await find_stable_ends(
+            self._cluster, partitions, self._lifecycle.request_timeout
+        )
+        for tp in held:
+            self._fetcher.open_transactions.report(tp, ends[tp])
+        return ends

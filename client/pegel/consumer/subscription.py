@@ -105,6 +105,11 @@ class PartitionState:
         return self.buffered_bytes > 0
 
     @property
+    def is_held_up(self) -> bool:
+        """Whether the reader has come to the first record of an open transaction."""
+        return 0 <= self.last_stable_offset <= self.position < self.high_watermark
+
+    @property
     def readable(self) -> int:
         """How many fetched offsets wait for the reader; some of them may have no record."""
         return 0 if self.paused else self.fetch_offset - self.position

@@ -6,30 +6,26 @@ reject must be rejected here.
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterable, Mapping, Sequence
-from functools import cache
+from datetime import UTC, datetime, timedelta
 from itertools import repeat
-from typing import TypeVar
+from typing import TypeVar, cast
 
 from pegel.config import MAX_BATCH_BYTES
 from pegel.errors import RecordTooLargeError
 from pegel.producer.batch import RECORD_OVERHEAD
 from pegel.producer.headers import HEADER_OVERHEAD, usual_size
 from pegel.runtime.integers import as_int
-from pegel.runtime.parsing.times import LIKE_SECONDS
+from pegel.runtime.parsing.times import LIKE_SECONDS, to_milliseconds
 from pegel.runtime.plurals import no_partition
 from pegel.types import Headers, check_partition_number
 
 T = TypeVar("T")
-_log = logging.getLogger("pegel.producer")
 
 _BYTES_OR_NONE = {bytes, type(None)}
 
 
-def record_size(
-    value: bytes | None, key: bytes | None, headers: Headers, timestamp: int | None
-) -> int:
+def record_size(value: bytes | None, key: bytes | None, headers: Headers) -> int:
     """An upper bound of a record's encoded size, in bytes.
 
     Raises:
@@ -43,8 +39,6 @@ def record_size(
     size = RECORD_OVERHEAD + (len(value) if value else 0) + (len(key) if key else 0)
     if headers:
         size += _headers_size(headers)
-    if timestamp is not None:
-        check_timestamps((timestamp,))
     if size > MAX_BATCH_BYTES:
         raise _too_large(size)
     return size
@@ -72,29 +66,39 @@ def _headers_size(headers: Headers) -> int:
     return size
 
 
-def check_timestamps(timestamps: Sequence[int]) -> Sequence[int]:
-    """Return the timestamps, each as an ``int``. Raises TypeError or ValueError."""
-    if set(map(type, timestamps)) != {int}:
-        timestamps = list(map(as_int, timestamps))
-        if set(map(type, timestamps)) != {int}:
-            kinds = ", ".join(sorted({type(t).__name__ for t in timestamps}))
-            raise TypeError(
-                f"a timestamp must be an int, milliseconds since the epoch, not {kinds}"
-            )
-    if min(timestamps) < 0 or max(timestamps) >= 1 << 63:
+def check_timestamps(timestamps: Sequence[int | datetime]) -> Sequence[int]:
+    """Return the timestamps in milliseconds. Raises TypeError or ValueError."""
+    if set(map(type, timestamps)) == {int}:
+        numbers = cast("Sequence[int]", timestamps)
+        if min(numbers) >= LIKE_SECONDS.stop and max(numbers) < 1 << 63:
+            return numbers
+    return list(map(check_timestamp, timestamps))
+
+
+def check_timestamp(timestamp: int | datetime) -> int:
+    """Return the timestamp in milliseconds. Raises TypeError or ValueError."""
+    if isinstance(timestamp, datetime):
+        return to_milliseconds(timestamp)
+    number = as_int(timestamp)
+    if type(number) is not int:
+        raise TypeError(
+            "a timestamp must be a datetime or an int, milliseconds since the epoch, not "
+            f"{type(number).__name__}"
+        )
+    if not 0 <= number < 1 << 63:
         raise ValueError("a timestamp must be at least 0 and below 2**63 milliseconds")
-    if min(timestamps) in LIKE_SECONDS:
-        _tell_seconds()
-    return timestamps
+    if number in LIKE_SECONDS:
+        raise ValueError(
+            f"the timestamp {number} is in early 1970, so retention would soon delete the record: "
+            "multiply seconds by 1000, or give a datetime if you mean that day"
+        )
+    return number
 
 
-@cache
-def _tell_seconds() -> None:
-    """Log this once only: somebody who copies old records may mean it."""
-    _log.warning(
-        "a record's timestamp is in early 1970, so retention will soon delete the record: "
-        "timestamps are in milliseconds; if seconds were meant, multiply them by 1000"
-    )
+def unchanged_timestamps(timestamps: Iterable[int]) -> list[int | datetime]:
+    """Prepare the timestamps of stored records for a copy, so that none is taken for seconds."""
+    epoch = datetime.fromtimestamp(0, UTC)
+    return [epoch + timedelta(milliseconds=t) if t in LIKE_SECONDS else t for t in timestamps]
 
 
 def record_sizes(
@@ -140,7 +144,7 @@ def check_columns(
     values: Sequence[object],
     keys: Sequence[object] | None,
     headers: Sequence[Headers] | None,
-    timestamps: Sequence[int] | int | None,
+    timestamps: Sequence[object] | int | None,
 ) -> None:
     for name, column in (("keys", keys), ("headers", headers), ("timestamps", timestamps)):
         if column is None or isinstance(column, int):

@@ -10,8 +10,10 @@ from dataclasses import replace
 from functools import partial
 
 from pegel.cluster.ending import ClosingWait, current_ending, with_notes
-from pegel.cluster.patience import SHORT_WAIT, Ending
+from pegel.cluster.patience import SHORT_WAIT, Cause, Ending
+from pegel.producer.exit_code import on_records_lost
 from pegel.producer.sender import Sender
+from pegel.runtime.caller import calling_thread
 from pegel.runtime.plurals import counted
 from pegel.runtime.timeouts import time_limit
 
@@ -85,6 +87,8 @@ async def close_sender(
     ending = current_ending()
     if not with_client:
         ending = replace(ending, interrupted_max=OWN_CLOSE_WAIT)
+    # Only Ctrl-C or a signal handler interrupts the synchronous client, and the program then ends.
+    is_synchronous = calling_thread.get() is not None
     wait = wait_for_records(sender, ending)
     try:
         if with_client:
@@ -97,17 +101,21 @@ async def close_sender(
                 _why(sender),
             )
     except asyncio.CancelledError:
-        log_losses(sender, "closing was interrupted, and maybe lost")
+        if log_losses(sender, "closing was interrupted, and maybe lost") and is_synchronous:
+            on_records_lost()
         raise
     finally:
         sender.close()
     if (error := sender.losses.take()) is not None:
+        if is_synchronous and ending.cause is Cause.INTERRUPTED:
+            on_records_lost()
         raise error
 
 
-def log_losses(sender: Sender, when: str) -> None:
-    """Log the records that have failed or still wait, since nobody will ask for their errors."""
+def log_losses(sender: Sender, when: str) -> bool:
+    """Log the records that have failed or still wait; return whether there are any."""
     if (error := sender.losses.take()) is not None:
         _log.error("%s", with_notes(error))
     if count := sender.left():
         _log.error("%s not acknowledged when %s", counted(count, "record"), when)
+    return error is not None or count > 0

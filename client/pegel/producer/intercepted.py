@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Sequence
+from datetime import datetime
 from itertools import repeat
 from typing import Any
 
@@ -44,7 +45,7 @@ class InterceptedProducer(Producer[K, V]):
         key: K | None = None,
         partition: int | None = None,
         headers: Headers = (),
-        timestamp: int | None = None,
+        timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
         sent = self.interceptors.on_send(
@@ -75,7 +76,7 @@ class InterceptedProducer(Producer[K, V]):
         key: K | None = None,
         partition: int | None = None,
         headers: Headers = (),
-        timestamp: int | None = None,
+        timestamp: int | datetime | None = None,
         on_delivery: OnDelivery | None = None,
     ) -> Delivery:
         sent = self.interceptors.on_send(
@@ -104,7 +105,7 @@ class InterceptedProducer(Producer[K, V]):
         given_keys: Iterable[K | None] | None,
         partition: int | None,
         headers: Iterable[Headers] | None,
-        timestamps: Iterable[int] | int | None,
+        timestamps: Iterable[int | datetime] | int | None,
         timeout: float | None,
     ) -> ManyDelivery:
         wait = self._delivery_timeout if timeout is None else timeout
@@ -140,7 +141,7 @@ class InterceptedProducer(Producer[K, V]):
         self, topic: str, values: Iterable[V | None], keys: Iterable[K | None] | None
     ) -> tuple[Sequence[Any], Sequence[Any] | None]:
         """Serialize nothing yet, because interceptors see the program's own values."""
-        return self.serializers.read_unchanged(topic, values, keys)
+        return self.serializers.read_unchanged(values, keys)
 
     def _intercept(
         self,
@@ -149,16 +150,16 @@ class InterceptedProducer(Producer[K, V]):
         given_keys: Iterable[K | None] | None,
         partition: int | None,
         headers: Iterable[Headers] | None,
-        timestamps: Iterable[int] | int | None,
+        timestamps: Iterable[int | datetime] | int | None,
     ) -> list[Intercepted[K, V]]:
         """Make records of the columns, and show them to the interceptors."""
         values, keys = self._read_columns(topic, given_values, given_keys)
         headers = None if headers is None else as_column(headers)
-        times: Sequence[int] | int | None
+        times: Sequence[int | datetime] | int | None
         if timestamps is None or isinstance(timestamps, int):
             times = timestamps
         else:
-            times = list(map(as_int, as_column(timestamps)))
+            times = [as_int(time) for time in as_column(timestamps)]
         check_columns(values, keys, headers, times)
         columns = zip(
             values,

@@ -9,7 +9,7 @@ from typing import Any, Generic
 from pegel.cluster.client_info import ClientInfo
 from pegel.errors import PegelError
 from pegel.producer.batch import DeliveryWatcher, OnDelivery, call_back
-from pegel.producer.checks import record_size
+from pegel.producer.checks import check_timestamp, record_size
 from pegel.types import K, ProducerRecord, RecordMetadata, V
 
 _log = logging.getLogger("pegel.producer")
@@ -82,8 +82,10 @@ def _checked(new: ProducerRecord[K, V], old: ProducerRecord[K, V]) -> ProducerRe
         raise TypeError(f"on_send must return a ProducerRecord, not {new!r:.100}")
     if new.topic != old.topic:
         raise ValueError(f"on_send cannot send a record for {old.topic} to {new.topic}")
-    if new.headers is not old.headers or new.timestamp != old.timestamp:
-        record_size(None, None, new.headers, new.timestamp)
+    if new.headers is not old.headers:
+        record_size(None, None, new.headers)
+    if new.timestamp is not None and new.timestamp != old.timestamp:
+        check_timestamp(new.timestamp)
     return new
 
 

@@ -140,7 +140,9 @@ class JsonLines:
 
 def begins_indented_json(line: bytes) -> bool:
     """Whether ``line`` looks like the first of a JSON document that has several lines."""
-    return b"".join(line[:100].split()) in {b"[", b"{", b"[{"}
+    text = line.strip()
+    is_open_array = text.startswith(b"[{") and text.endswith(b"},")
+    return is_open_array or b"".join(text[:100].split()) in {b"[", b"{", b"[{"}
 
 
 def _advice(line: bytes) -> str:

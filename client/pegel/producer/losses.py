@@ -37,6 +37,11 @@ class Losses:
         """Whether the program is waiting in ``flush``, and so asks about every record."""
         return bool(self._flushes)
 
+    @property
+    def first(self) -> Exception | None:
+        """The failure that ``take`` would return."""
+        return next((loss.error for loss in self._losses if loss.records), None)
+
     @contextmanager
     def flushing(self) -> Iterator[None]:
         """Wrap a flush, in any thread. Its end raises the first failure taken within the block.

@@ -15,6 +15,7 @@ from collections.abc import (
 )
 from contextlib import asynccontextmanager
 from contextvars import copy_context
+from datetime import datetime
 from functools import partial
 from math import inf
 from threading import get_ident
@@ -52,6 +53,7 @@ from pegel.producer.checks import (
     as_column,
     check_columns,
     check_partition,
+    check_timestamp,
     check_timestamps,
     lacks_partition,
     record_size,
@@ -60,12 +62,13 @@ from pegel.producer.checks import (
 from pegel.producer.closing import close_sender
 from pegel.producer.columns import Columns
 from pegel.producer.lookups import Lookups
+from pegel.producer.output import ProducerOutput
 from pegel.producer.record_chunk import RecordChunk
 from pegel.producer.sender import Sender
 from pegel.producer.serializers import Serialized, Serializers
 from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
-from pegel.runtime.arguments import check_time_left, created_by
+from pegel.runtime.arguments import as_timeout, created_by
 from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import time_limit, time_limit_at
@@ -115,6 +118,9 @@ class Producer(Generic[K, V]):
         # Takes the last records from the synchronous client's other threads.
         self._finish_arriving: Callable[[], Awaitable[None]] | None = None
         self._is_done = False  # closed, and not because of an exception
+        self._output = ProducerOutput(self._sender)
+        cluster.outbox.add(self._output)
+        self._sender.on_closed = partial(cluster.outbox.remove, self._output)
         unclosed.watch(self._sender)
 
     def __del__(self) -> None:
@@ -146,7 +152,7 @@ class Producer(Generic[K, V]):
         key: K | None = None,
         partition: int | None = None,
         headers: Headers = (),
-        timestamp: int | None = None,
+        timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
         """Write one record and wait until it is acknowledged.
@@ -154,7 +160,7 @@ class Producer(Generic[K, V]):
         Args:
             value: ``None`` is a tombstone: it deletes the key in a compacted topic.
             partition: by default, chosen by the key's hash, or evenly if there is no key.
-            timestamp: milliseconds since the epoch; by default, now.
+            timestamp: a datetime, or milliseconds since the epoch; by default, now.
             timeout: seconds to wait; by default, the producer's ``delivery_timeout``. The record
                 may still be written after a time-out.
 
@@ -164,16 +170,18 @@ class Producer(Generic[K, V]):
             TypeError, ValueError: a value that no record can contain.
         """
         self._check_loop()
-        ends = None if timeout is None else self._loop.time() + (timeout := as_int(timeout))
-        if partition is not None or timestamp is not None:
-            partition, timestamp = as_int(partition), as_int(timestamp)
+        ends = None if timeout is None else self._loop.time() + (timeout := as_timeout(timeout))
+        if partition is not None:
+            partition = as_int(partition)
+        if timestamp is not None:
+            timestamp = check_timestamp(timestamp)
         if self.serializers.depend_on_topics:
             await self._find_serializers(topic, (value,), (key,), timeout)
         data: Any = value
         key_data: Any = key
         if self._converts:
             data, key_data = self.serializers.record(topic, value, key)
-        size = record_size(data, key_data, headers, timestamp)
+        size = record_size(data, key_data, headers)
         record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
         place = self._put_now(record, size) or await self._put_later(record, size, ends)
         return await self._send(place, ends, timeout)
@@ -197,7 +205,7 @@ class Producer(Generic[K, V]):
         key: K | None = None,
         partition: int | None = None,
         headers: Headers = (),
-        timestamp: int | None = None,
+        timestamp: int | datetime | None = None,
         on_delivery: OnDelivery | None = None,
     ) -> Delivery:
         """Queue one record without waiting for its acknowledgement; the result reports the outcome.
@@ -231,9 +239,11 @@ class Producer(Generic[K, V]):
             delivery = reservations.put(topic, data, key_data, partition, headers, on_delivery)
             if delivery is not None:
                 return delivery
-        if partition is not None or timestamp is not None:
-            partition, timestamp = as_int(partition), as_int(timestamp)
-        size = record_size(data, key_data, headers, timestamp)
+        if partition is not None:
+            partition = as_int(partition)
+        if timestamp is not None:
+            timestamp = check_timestamp(timestamp)
+        size = record_size(data, key_data, headers)
         record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
         place = self._put_now(record, size)
         queue, batch, index = place or await self._put_later(record, size, None)
@@ -311,7 +321,7 @@ class Producer(Generic[K, V]):
         keys: Iterable[K | None] | None = None,
         partition: int | None = None,
         headers: Iterable[Headers] | None = None,
-        timestamps: Iterable[int] | int | None = None,
+        timestamps: Iterable[int | datetime] | int | None = None,
         timeout: float | None = None,
     ) -> SendResult:
         """Write many records in one call and wait for all of them; the fastest way to write.
@@ -323,7 +333,7 @@ class Producer(Generic[K, V]):
             as ``send``; if some of the records were acknowledged, a note on the error says how
                 many. ValueError: columns of different lengths.
         """
-        ends = None if timeout is None else self._loop.time() + (timeout := as_int(timeout))
+        ends = None if timeout is None else self._loop.time() + (timeout := as_timeout(timeout))
         delivery = await self._put_many(
             topic,
             values,
@@ -352,7 +362,7 @@ class Producer(Generic[K, V]):
         keys: Iterable[K | None] | None = None,
         partition: int | None = None,
         headers: Iterable[Headers] | None = None,
-        timestamps: Iterable[int] | int | None = None,
+        timestamps: Iterable[int | datetime] | int | None = None,
     ) -> ManyDelivery:
         """Queue many records without waiting for them; the result reports the outcome."""
         return await self._put_many(
@@ -372,7 +382,7 @@ class Producer(Generic[K, V]):
         given_keys: Iterable[K | None] | None,
         partition: int | None,
         headers: Iterable[Headers] | None,
-        timestamps: Iterable[int] | int | None,
+        timestamps: Iterable[int | datetime] | int | None,
         timeout: float | None,
     ) -> ManyDelivery:
         self._check_loop()
@@ -389,7 +399,7 @@ class Producer(Generic[K, V]):
         if timestamps is None:
             timestamps = self._cluster.clock.wall_ms()
         elif isinstance(timestamps, int):
-            check_timestamps((timestamps,))
+            check_timestamp(timestamps)
         else:
             timestamps = as_column(timestamps)
         check_columns(values, keys, headers, timestamps)
@@ -433,7 +443,7 @@ class Producer(Generic[K, V]):
         values: Sequence[Any],
         keys: Sequence[Any] | None,
         headers: Sequence[Headers] | None,
-        timestamps: Sequence[int] | int,
+        timestamps: Sequence[int | datetime] | int,
         *,
         converts: bool,
     ) -> Columns:
@@ -457,7 +467,13 @@ class Producer(Generic[K, V]):
             )
             if not isinstance(timestamps, int):
                 times += check_timestamps(timestamps[some])
-        return Columns(data or values, key_data or keys, headers, times or timestamps, sizes)
+        return Columns(
+            data or values,
+            key_data or keys,
+            headers,
+            timestamps if isinstance(timestamps, int) else times,
+            sizes,
+        )
 
     @asynccontextmanager
     async def _turn(
@@ -594,6 +610,7 @@ class Producer(Generic[K, V]):
             told += takes_errors(on_delivery)
             call_back(on_delivery, error, None)
         chunk.loss = self._sender.losses.add(error, len(chunk) - chunk.put - told)
+        self._cluster.outbox.on_failure(error, is_noticed=not chunk.loss.records)
         if self._transactor is not None:
             self._transactor.on_lost(error, in_doubt=False)
 
@@ -610,7 +627,7 @@ class Producer(Generic[K, V]):
                 ``delivery_timeout`` of each record limits the wait).
         """
         self._check_loop()
-        losses, timeout = self._sender.losses, as_int(timeout)
+        losses, timeout = self._sender.losses, as_timeout(timeout)
         with losses.flushing():
             try:
                 async with time_limit(timeout):
@@ -643,10 +660,9 @@ class Producer(Generic[K, V]):
                 exception is being handled, or if calls have timed out for all of these records.
 
         Raises:
-            PegelError: as ``flush``. If another exception is propagating, this one is only logged.
+            PegelError: as ``flush``.
         """
-        timeout = as_int(timeout)
-        check_time_left("timeout", timeout)
+        timeout = as_timeout(timeout)
         with closing("the producer", timeout):
             if self._closes.has_begun or not self._closed:  # otherwise its client closes it
                 close = partial(self._close, with_client=False)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from bisect import bisect_left
 from collections.abc import Sequence
+from datetime import datetime
 from typing import Any
 
 from pegel.errors import PegelError
@@ -122,7 +123,7 @@ class RecordChunk:
         keys: Sequence[bytes | None] | None,
         partitions: Sequence[int | None],
         headers: Sequence[Headers],
-        timestamps: Sequence[int | None],
+        timestamps: Sequence[int | datetime | None],
     ) -> None:
         """In place of ``add`` and ``close``: all records at once. Raises as ``record_sizes``."""
         self.values = list(values)
@@ -177,6 +178,9 @@ class RecordChunk:
     def on_taken(self) -> None:
         self.is_taken = True
         self._taken.set()
+
+    async def until_taken(self) -> None:
+        await Forwarded(self._taken.wait())
 
     def delivery(self, index: int) -> Delivery | None:
         """The delivery of a record; ``None`` if it is not in a batch."""

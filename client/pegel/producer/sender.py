@@ -141,6 +141,7 @@ class Sender:
         self.acknowledged = 0  # records
         # How many records are on their way here from another thread.
         self.arriving: Callable[[], int] = lambda: 0
+        self.on_closed: Callable[[], None] = lambda: None
         cluster.metadata.listen(self._on_metadata)
 
     # -- called by the producer
@@ -193,9 +194,20 @@ class Sender:
         """
         self._ids.adopt(identity)
 
+    def hurry(self, change: int) -> None:
+        """Count the callers for whom batches are sent without lingering; ``change`` is 1 or -1."""
+        self._flushing += change
+        if change > 0 and self._active:
+            self.wake()
+
+    @property
+    def is_active(self) -> bool:
+        """Whether any batch may be unfinished; quicker than ``unfinished``."""
+        return bool(self._active)
+
     async def flush(self) -> None:
         """Wait until every batch that exists now has been acknowledged or has failed."""
-        self._flushing += 1
+        self.hurry(1)
         try:
             ends = {queue: queue.next_number for queue in self._active}
             while True:
@@ -214,7 +226,7 @@ class Sender:
                     for waiter, batch in waiting.items():
                         batch.leave(waiter)
         finally:
-            self._flushing -= 1
+            self.hurry(-1)
         for node_id, broker in list(self._brokers.items()):
             if broker.last_write is not None:
                 connection, end = broker.last_write
@@ -265,6 +277,7 @@ class Sender:
         if self._closed:
             return
         self._closed = True
+        self.on_closed()
         self._cluster.metadata.unlisten(self._on_metadata)
         for handle in (self._timer, self._watch):
             if handle is not None:
@@ -635,6 +648,8 @@ class Sender:
             self._stats.on_failed(len(batch), error)
             self.memory.release(batch.size)  # first, as in ``_succeed``
             batch.fail(error, self.losses)
+            if len(batch) > batch.alone and (batch.is_counted_on or batch.loss is not None):
+                self._cluster.outbox.on_failure(error, is_noticed=batch.loss is None)
 
     def _fail_everything(self, error: PegelError) -> None:
         for queue in self._active:

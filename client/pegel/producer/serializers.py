@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
@@ -11,8 +10,6 @@ from typing import Any, Generic, Literal, TypeVar
 from pegel.producer.checks import as_column
 from pegel.runtime.threads import in_thread
 from pegel.types import K, V
-
-_log = logging.getLogger("pegel.producer")
 
 T = TypeVar("T")
 Field = Literal["key", "value"]
@@ -77,7 +74,6 @@ class Serializers(Generic[K, V]):
         self._key, self._value = key, value
         self._by_topic: dict[str, tuple[_Function, _Function]] = {}
         self._to_find: dict[str, list[_ForTopic]] = {}
-        self._warned_of: set[tuple[str, str]] = set()
         self.are_needed = key is not None or value is not None
         self.depend_on_topics = any(isinstance(each, TopicSerializer) for each in (key, value))
 
@@ -137,33 +133,17 @@ class Serializers(Generic[K, V]):
         if isinstance(values, list | tuple) and isinstance(keys, list | tuple | None):
             return values, keys
         if self.depend_on_topics or not self.are_needed:
-            return self.read_unchanged(topic, values, keys)
-        self._warn_of_single(topic, values, keys)
+            return self.read_unchanged(values, keys)
+        _refuse_single(values, keys)
         values, keys = self.columns(topic, values, keys)
         return Serialized(as_column(values)), None if keys is None else as_column(keys)
 
     def read_unchanged(
-        self, topic: str, values: Iterable[V | None], keys: Iterable[K | None] | None
+        self, values: Iterable[V | None], keys: Iterable[K | None] | None
     ) -> tuple[Sequence[Any], Sequence[Any] | None]:
         """Like ``read``, but serialize nothing."""
-        columns = as_column(values), None if keys is None else as_column(keys)
-        self._warn_of_single(topic, values, keys)
-        return columns
-
-    def _warn_of_single(self, topic: str, values: object, keys: object) -> None:
-        """Warn once if one value or key seems to stand where a list belongs.
-
-        Without a serializer, its parts are refused. With one, the program may mean them.
-        """
-        for what, column, serializer in (("value", values, self._value), ("key", keys, self._key)):
-            parts = _parts_of_single(column)
-            if serializer is not None and parts and (what, parts) not in self._warned_of:
-                self._warned_of.add((what, parts))
-                _log.warning(
-                    "%s: send_many got a %s as its %ss, and takes each of its %s for a %s; give a "
-                    "list with one %s for each record",
-                    *(topic, type(column).__name__, what, parts, what, what),
-                )
+        _refuse_single(values, keys)
+        return as_column(values), None if keys is None else as_column(keys)
 
     def columns(
         self,
@@ -180,6 +160,16 @@ class Serializers(Generic[K, V]):
             _column(topic, "value", values, of_value, first),
             keys if keys is None else _column(topic, "key", keys, of_key, first),
         )
+
+
+def _refuse_single(values: object, keys: object) -> None:
+    """Raise TypeError if one value or key stands where a list belongs."""
+    for what, column in (("value", values), ("key", keys)):
+        if parts := _parts_of_single(column):
+            raise TypeError(
+                f"give a list or another iterable, not {type(column).__name__}: write [{what}] for "
+                f"one record, or list({what}s) for one record for each of its {parts}"
+            )
 
 
 def _parts_of_single(column: object) -> str:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 
 from pegel.cluster.ending import cause_of, raise_first
 from pegel.cluster.patience import SHORT_WAIT, Cause, Ending
+from pegel.producer import exit_code
 from pegel.producer.closing import close_sender, flush_all, log_losses, wait_for_records
 from pegel.runtime.plurals import counted
 from pegel.runtime.threads import START_RETRY, try_start
@@ -83,14 +84,25 @@ def _at_end_of_child() -> None:
         while threads := others():
             threads[0].join()
         flush_or_report()
+        _end_child()
 
     # This thread cannot simply wait for the others, because some end only after it has.
     for _ in range(_EXIT_THREAD_ATTEMPTS):
         threads = others()
         flush_or_report()
+        if not threads:
+            _end_child()
         if not threads or try_start(after_the_others, "pegel-exit", daemon=False):
             return
         threads[0].join(START_RETRY)
+
+
+def _end_child() -> None:
+    """A spawned child exits as any other program does, and runs its exit handlers first."""
+    multiprocessing = sys.modules["multiprocessing"]
+    chosen = getattr(multiprocessing.current_process(), "_start_method", None)
+    if (chosen or multiprocessing.get_start_method()) != "spawn":
+        exit_code.fail_forked_child()
 
 
 def forget(sender: Sender) -> None:
@@ -122,7 +134,8 @@ async def deliver_all(cluster: Cluster) -> None:
 
     async def deliver(sender: Sender) -> None:
         await flush_all(sender)
-        log_losses(sender, "its client was dropped")
+        if log_losses(sender, "its client was dropped"):
+            exit_code.on_records_lost()
 
     await asyncio.gather(*(deliver(one) for one in list(_open) if one.belongs_to(cluster)))
 
@@ -133,11 +146,13 @@ def _report(sender: Sender) -> None:
         return
     if sender.left():
         _reported.add(sender)
-    log_losses(
+    is_lost = log_losses(
         sender,
         "the event loop ended, and maybe lost: await the deliveries, or close the producer (and "
         "the client), before the loop ends",
     )
+    if is_lost:
+        exit_code.on_records_lost()
 
 
 def on_lost(sender: Sender) -> None:
@@ -209,6 +224,7 @@ def flush_or_report() -> None:
 def _at_exit() -> None:
     """Records come first, because a commit must not get ahead of the results of its records."""
     with ExitStack() as last_first:  # also after Ctrl-C
+        last_first.callback(exit_code.fail_after_exit_handlers)
         last_first.callback(flush_or_report)  # reports what was sent during the other steps
         for clean_up in exit_clean_ups:
             last_first.callback(clean_up)

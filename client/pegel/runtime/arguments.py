@@ -6,9 +6,12 @@ import functools
 import math
 from collections.abc import Callable
 from numbers import Real
-from typing import ParamSpec
+from typing import ParamSpec, TypeVar
+
+from pegel.runtime.integers import as_int
 
 P = ParamSpec("P")
+T = TypeVar("T")
 
 
 def check_text(name: str, value: object) -> None:
@@ -26,10 +29,14 @@ def check_number(name: str, value: object, *, least: float = 0, most: float = ma
         raise ValueError(f"{name} must be {limit}, not {value!r}")
 
 
-def check_time_left(name: str, value: object) -> None:
-    """Raise TypeError unless ``value`` is None or a number; it is negative after a deadline."""
-    if value is not None and not isinstance(value, Real):
-        raise _other_type(name, "a number", value)
+def as_timeout(timeout: T) -> T:
+    """Return None or seconds, which are negative after a deadline. Raises TypeError."""
+    if timeout is None or type(timeout) is float:
+        return timeout
+    timeout = as_int(timeout)
+    if not isinstance(timeout, Real):
+        raise _other_type("timeout", "a number of seconds", timeout)
+    return timeout
 
 
 def check_whole(name: str, value: object, *, least: int | None = 0) -> None:

@@ -84,7 +84,7 @@ def has_failed(caller: Caller) -> bool:
     if caller is None:
         return False
     # ``exception()`` would keep asyncio from logging an exception that the program never retrieves.
-    has_raised = caller.done() and bool(caller.get_stack(limit=1))
+    has_raised = caller.done() and cast("Any", caller)._exception is not None
     return has_raised or caller.cancelled() or caller.cancelling() > 0
 
 

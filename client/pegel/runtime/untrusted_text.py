@@ -88,6 +88,8 @@ def _found_out(data: bytes, said: str | None) -> tuple[codecs.IncrementalDecoder
     marked = next((encoding for mark, encoding in _MARKS if data.startswith(mark)), None)
     if said is not None:
         unicode = codecs.lookup(said).name.startswith("utf")
+        if marked and not unicode:
+            raise UnicodeError(f"its byte order mark says that it is Unicode, not {said}")
         return _decoder(marked if marked and unicode else said), data
     if marked == "utf-8-sig":
         return None, data[len(codecs.BOM_UTF8) :]

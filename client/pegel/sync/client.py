@@ -6,6 +6,7 @@ import re
 import uuid
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime
 from types import TracebackType
 
 from pegel.addons.locks.sync.election import Election
@@ -92,9 +93,8 @@ class Client:
             timeout: seconds for all of that, except for the time that ``on_revoked`` takes.
 
         Raises:
-            PegelError: a record or a commit has failed, and no other call has reported that. If
-                another exception is propagating, or after Ctrl-C, this one is only logged. A failed
-                commit is logged while any exception is being handled.
+            PegelError: a record or a commit has failed, and no other call has reported that. A
+                failed commit is only logged while an exception is being handled.
             TypeError, ValueError: an invalid ``timeout``.
         """
         if timeout is not None:  # here too, because the thread ends even after an error
@@ -137,7 +137,7 @@ class Client:
         key: bytes | None = None,
         partition: int | None = None,
         headers: Headers = (),
-        timestamp: int | None = None,
+        timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
         """Write one record with acks="all", idempotently; see ``Producer.send``."""
@@ -161,7 +161,7 @@ class Client:
         keys: Iterable[bytes | None] | None = None,
         partition: int | None = None,
         headers: Iterable[Headers] | None = None,
-        timestamps: Iterable[int] | int | None = None,
+        timestamps: Iterable[int | datetime] | int | None = None,
         timeout: float | None = None,
     ) -> SendResult:
         """Write many records with acks="all", idempotently; see ``Producer.send_many``."""
@@ -235,9 +235,9 @@ class Client:
         *topics: str | re.Pattern[str],
         group: str | None = None,
         partitions: Sequence[TopicPartition | tuple[str, int]] | None = None,
-        offset_reset: OffsetReset = "latest",
+        offset_reset: OffsetReset | None = None,
         commit: CommitMode = "batch",
-        isolation: IsolationLevel = "read_uncommitted",
+        isolation: IsolationLevel = "read_committed",
         group_protocol: GroupProtocol = "auto",
         assignors: Sequence[AssignorName] | None = None,
         instance_id: str | None = None,
@@ -265,8 +265,9 @@ class Client:
 
         With ``group`` and topics, the consumer shares their partitions with the other members of
         the group and starts from the committed offsets. With ``group`` and partitions, it only
-        stores their offsets in the group. Otherwise, or if the group has no committed offset, it
-        starts according to ``offset_reset``, unless you ``seek``.
+        stores their offsets in the group. Where the group has no offset, it starts at the oldest
+        record. Without a group, it reads what is written from now on. ``offset_reset`` and ``seek``
+        choose other starts.
 
         Args:
             on_assigned, on_revoked, on_lost: called with the partitions that were assigned, that
@@ -327,13 +328,14 @@ class Client:
     ) -> Queue:
         """Use topics as a work queue, which any number of workers share; see ``Queue``.
 
-        A new group gets the jobs that are written from then on, unless its config
-        ``share.auto.offset.reset`` says otherwise. The worker logs a warning if that skips any.
+        A new group begins with the oldest job, and gets no jobs of aborted transactions, unless its
+        settings say otherwise.
 
         Args:
             prefetch: how many jobs to take at a time. Prefetched jobs wait for the current job to
                 finish, even if other workers are idle.
-            dead_letters: a topic for jobs that are rejected, or that failed ``attempts`` times.
+            dead_letters: an existing topic for jobs that are rejected, or that failed ``attempts``
+                times. The default is ``dlq.GROUP``, which is created when it is needed.
             attempts: how often a job is tried. The default and maximum is one less than the group's
                 ``share.delivery.count.limit`` (5), at which brokers give up on a job.
 
@@ -374,8 +376,8 @@ class Client:
 
         A job is done when the handler returns. If the handler raises, takes too long or calls
         ``job.release()``, the job is tried again after a pause, and other jobs continue meanwhile.
-        After the last attempt or ``job.reject()`` the job is given up. A new group begins with the
-        oldest job.
+        After the last attempt or ``job.reject()`` the job becomes a dead letter. A new group begins
+        with the oldest job.
 
         On SIGTERM, if the main thread is in this call, the jobs in progress are finished and the
         call returns. Ctrl-C or a cancellation returns them to the queue.
@@ -391,7 +393,8 @@ class Client:
             timeout: seconds after which an attempt has failed. A child process is killed then, and
                 a task is cancelled. A thread keeps running, and the job is done if the handler
                 eventually returns.
-            dead_letters: an existing topic for the jobs that are given up.
+            dead_letters: an existing topic for the jobs that are given up. The default is
+                ``dlq.GROUP``, which is created when it is needed.
             prefetch: fetch this many jobs at a time, even if fewer can start.
             value_deserializer: converts ``job.value``. If it fails, the job is given up at once.
             stop: an event of ``threading`` or ``asyncio`` that has the effect of SIGTERM.

@@ -58,7 +58,7 @@ class Consumer(Generic[K, V]):
     def start(self) -> None:
         """Look up the topics and join the group. Fetching starts when records are first awaited.
 
-        With ``offset_reset="latest"``, the records that are written from now on are read.
+        Without a group, the records that are written from now on are read.
 
         Raises:
             TopicNotFoundError, ConnectionFailedError, ValueError: a partition that does not exist.
@@ -293,7 +293,8 @@ class Consumer(Generic[K, V]):
     def end_offsets(self) -> dict[TopicPartition, int]:
         """Offset after the last readable record in each assigned partition.
 
-        A new member of a group first waits for its partitions.
+        A new member of a group first waits for its partitions. If an open transaction holds back
+        later records, the result is its first offset, and a warning is logged.
         """
         return self._portal.call(self._inner.end_offsets())
 
@@ -313,7 +314,7 @@ class Consumer(Generic[K, V]):
         has revoked are ignored. To pause all partitions, call ``pause(*consumer.assignment)``.
 
         Raises:
-            KeyError: a partition that is not assigned.
+            KeyError: a partition that is not assigned. ValueError: no partitions.
         """
         return self._portal.run(self._inner.pause, *partitions)
 
@@ -323,7 +324,7 @@ class Consumer(Generic[K, V]):
         Partitions that the group has revoked are ignored.
 
         Raises:
-            KeyError: a partition that is not assigned.
+            KeyError: a partition that is not assigned. ValueError: no partitions.
         """
         return self._portal.run(self._inner.resume, *partitions)
 

@@ -23,9 +23,9 @@ from pegel.cluster.ending import callers_ending, current_ending
 from pegel.cluster.network.pool import forked
 from pegel.consumer.group.hooks import Hook
 from pegel.errors import ClosedError, RequestTimeoutError
-from pegel.producer import unclosed
+from pegel.producer import exit_code, unclosed
+from pegel.runtime.arguments import as_timeout
 from pegel.runtime.caller import calling_thread, running_callback
-from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import refuse, time_limit
 from pegel.sync.loop_thread import LoopThread
@@ -346,6 +346,7 @@ class Portal(Caller):
         if not self._loop.is_running():
             self._loop.run_until_complete(unclosed.flush_open())
             unclosed.flush_or_report()  # says what is left, and is not waited for again
+            exit_code.fail_after_exit_handlers()
 
     def stop(self) -> None:
         """Stop the thread."""
@@ -354,7 +355,7 @@ class Portal(Caller):
 
 async def outcome_within(outcome: Callable[[], Awaitable[T]], timeout: float | None) -> T:
     """Wait for a record. Raises RequestTimeoutError."""
-    timeout = as_int(timeout)
+    timeout = as_timeout(timeout)
     try:
         async with time_limit(timeout):
             return await outcome()

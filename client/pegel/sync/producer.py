@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import (
     Iterable,
 )
+from datetime import datetime
 from types import TracebackType
 from typing import Any, Generic
 
@@ -52,7 +53,7 @@ class Producer(Generic[K, V]):
         key: K | None = None,
         partition: int | None = None,
         headers: Headers = (),
-        timestamp: int | None = None,
+        timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
         """Write one record and wait until it is acknowledged.
@@ -60,7 +61,7 @@ class Producer(Generic[K, V]):
         Args:
             value: ``None`` is a tombstone: it deletes the key in a compacted topic.
             partition: by default, chosen by the key's hash, or evenly if there is no key.
-            timestamp: milliseconds since the epoch; by default, now.
+            timestamp: a datetime, or milliseconds since the epoch; by default, now.
             timeout: seconds to wait; by default, the producer's ``delivery_timeout``. The record
                 may still be written after a time-out.
 
@@ -90,7 +91,7 @@ class Producer(Generic[K, V]):
         key: K | None = None,
         partition: int | None = None,
         headers: Headers = (),
-        timestamp: int | None = None,
+        timestamp: int | datetime | None = None,
         on_delivery: OnDelivery | None = None,
     ) -> Pending[RecordMetadata]:
         """Queue one record without waiting for its acknowledgement; the result reports the outcome.
@@ -130,7 +131,7 @@ class Producer(Generic[K, V]):
         keys: Iterable[K | None] | None = None,
         partition: int | None = None,
         headers: Iterable[Headers] | None = None,
-        timestamps: Iterable[int] | int | None = None,
+        timestamps: Iterable[int | datetime] | int | None = None,
         timeout: float | None = None,
     ) -> SendResult:
         """Write many records in one call and wait for all of them; the fastest way to write.
@@ -164,7 +165,7 @@ class Producer(Generic[K, V]):
         keys: Iterable[K | None] | None = None,
         partition: int | None = None,
         headers: Iterable[Headers] | None = None,
-        timestamps: Iterable[int] | int | None = None,
+        timestamps: Iterable[int | datetime] | int | None = None,
     ) -> Pending[SendResult]:
         """Queue many records without waiting for them; the result reports the outcome."""
         values, keys = self._inner._read_columns(topic, values, keys)
@@ -207,7 +208,7 @@ class Producer(Generic[K, V]):
                 exception is being handled, or if calls have timed out for all of these records.
 
         Raises:
-            PegelError: as ``flush``. If another exception is propagating, this one is only logged.
+            PegelError: as ``flush``.
         """
         self._portal.portal.call_closing(self._inner.close(timeout))
 

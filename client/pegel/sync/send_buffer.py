@@ -13,16 +13,18 @@ import threading
 import weakref
 from collections import deque
 from collections.abc import Callable, Coroutine
+from datetime import datetime
 from functools import partial
 from typing import Any, TypeVar, cast
 
 from pegel.cluster.cancelled_tasks import on_cancelled
 from pegel.errors import BufferFullError, ClosedError, PegelError, RequestTimeoutError
 from pegel.producer.batch import OnDelivery
-from pegel.producer.checks import lacks_partition, record_size
+from pegel.producer.checks import check_timestamp, lacks_partition, record_size
 from pegel.producer.intercepted import InterceptedProducer
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
+from pegel.runtime.arguments import as_timeout
 from pegel.runtime.clock import RealClock
 from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
@@ -64,6 +66,11 @@ async def _finish(reference: weakref.ref[SendBuffer]) -> None:
         await buffer.finish()
 
 
+async def _until_taken(chunks: deque[RecordChunk]) -> None:
+    if chunks:
+        await chunks[-1].until_taken()
+
+
 class SendBuffer(Caller):
     """Passes calls to one producer, from any thread but its own.
 
@@ -91,6 +98,7 @@ class SendBuffer(Caller):
         producer._watch_arriving(
             lambda: sum(map(len, list(chunks))), partial(_finish, weakref.ref(self))
         )
+        producer._output.wait_for_arriving = partial(_until_taken, chunks)
 
     def forget(self) -> None:
         """After a fork: the next call finds no open chunk, and raises an error."""
@@ -146,7 +154,7 @@ class SendBuffer(Caller):
         if not self._chunks or self.foreign:
             return timeout
         self._portal.locks.refuse_reentry()
-        ends = None if timeout is None else self._now() + (timeout := as_int(timeout))
+        ends = None if timeout is None else self._now() + (timeout := as_timeout(timeout))
         with self._lock:
             last = self._chunks[-1] if self._chunks else None
             while last is not None and not last.is_taken:
@@ -182,7 +190,7 @@ class SendBuffer(Caller):
         key: Any,
         partition: int | None,
         headers: Headers,
-        timestamp: int | None,
+        timestamp: int | datetime | None,
         on_delivery: OnDelivery | None,
     ) -> Pending[RecordMetadata]:
         """As ``Producer.send_soon``."""
@@ -209,15 +217,17 @@ class SendBuffer(Caller):
         key: Any,
         partition: int | None,
         headers: Headers,
-        timestamp: int | None,
+        timestamp: int | datetime | None,
         on_delivery: OnDelivery | None,
     ) -> Pending[RecordMetadata]:
         """Add any record to the open chunk, or to a new one."""
         if self._is_held():
             raise reentry_error()
-        if partition is not None or timestamp is not None:
-            partition, timestamp = as_int(partition), as_int(timestamp)
-        size = record_size(value, key, headers, timestamp)
+        if partition is not None:
+            partition = as_int(partition)
+        if timestamp is not None:
+            timestamp = check_timestamp(timestamp)
+        size = record_size(value, key, headers)
         if partition is not None:
             check_partition_number(partition)
         if self._chooses and key is not None and partition is None:
@@ -373,7 +383,7 @@ class InterceptedSendBuffer(SendBuffer):
         key: Any,
         partition: int | None,
         headers: Headers,
-        timestamp: int | None,
+        timestamp: int | datetime | None,
         on_delivery: OnDelivery | None,
     ) -> Pending[RecordMetadata]:
         sent = self._interceptors.on_send(

@@ -6,6 +6,7 @@ import difflib
 import re
 from collections.abc import Mapping
 
+from pegel_controller.config.group_keys import GROUP_CONFIGS
 from pegel_controller.config.keys import Effect, InvalidConfigError, parse, recover
 from pegel_controller.config.listener_keys import NOT_OF_A_LISTENER, PREFIX, broker_key
 from pegel_controller.config.topic_keys import TOPIC_CONFIGS
@@ -14,6 +15,22 @@ from pegel_controller.config.topic_keys import TOPIC_CONFIGS
 # time.
 _OF_ONE_BROKER = (PREFIX, "sasl.", "ssl.", "principal.builder.class", "cordoned.log.dirs")
 _LAGS = ("min.compaction.lag.ms", "max.compaction.lag.ms")
+_OF_CLIENTS = {
+    "acks",
+    "auto.commit.interval.ms",
+    "auto.offset.reset",
+    "batch.size",
+    "delivery.timeout.ms",
+    "enable.auto.commit",
+    "enable.idempotence",
+    "isolation.level",
+    "linger.ms",
+    "max.poll.interval.ms",
+    "max.poll.records",
+    "max.request.size",
+    "retries",
+    "session.timeout.ms",
+}
 # Properties of a topic that people take for settings, and the option that changes each.
 _OPTIONS = {
     **dict.fromkeys(("replication.factor", "default.replication.factor"), "--replication"),
@@ -67,6 +84,7 @@ def _check_lags(configs: Mapping[str, str]) -> None:
 
 def validate_broker_configs(configs: Mapping[str, str], *, of_all: bool = False) -> None:
     """Unknown names are accepted, as in Kafka, where plug-ins keep their configs this way.
+    The names of a topic's, a group's or a client's settings are refused.
 
     `of_all`: the configs are for all brokers.
     """
@@ -88,3 +106,14 @@ def validate_broker_configs(configs: Mapping[str, str], *, of_all: bool = False)
             parse(known[name], configs[name])
         elif name.startswith(PREFIX):
             raise InvalidConfigError(f"{name}: {NOT_OF_A_LISTENER}")
+        elif advice := misplaced_setting(name):
+            raise InvalidConfigError(f"Brokers have no setting {name}: {advice}")
+
+
+def misplaced_setting(name: str) -> str:
+    """Say where a setting belongs that brokers do not have; "" if nothing else has it either."""
+    for kind, table in (("topic", TOPIC_CONFIGS), ("group", GROUP_CONFIGS)):
+        if (key := table.get(name)) is not None:
+            for_all = f"; for all {kind}s, set {key.broker_synonym}" if key.broker_synonym else ""
+            return f"set it for a {kind}, with `pegel {kind}s configs`{for_all}"
+    return "set it in your producers or consumers" if name in _OF_CLIENTS else ""

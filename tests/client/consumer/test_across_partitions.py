@@ -20,7 +20,7 @@ async def test_partitions_share_the_limit_and_the_next_call_commits_all(site):
         batches = await consumer.next_batches(max_records=30)
         assert {batch.partition: len(batch) for batch in batches} == {0: 10, 1: 10, 2: 10}
         await asyncio.sleep(1.0)
-        assert await site.offsets() == {0: 0, 1: 0, 2: 0}
+        assert await site.offsets() == {}
         assert sum(map(len, await consumer.next_batches())) == 30
         with pytest.raises(ValueError, match="max_records must be 1 or more"):
             await consumer.next_batches(max_records=0)

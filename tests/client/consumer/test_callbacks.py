@@ -11,7 +11,6 @@ from contextvars import ContextVar
 import pytest
 
 import pegel
-from pegel.consumer.commits.beginning import Beginning
 from tests.client.consumer.simulated import protocols, read, simulated
 from tests.client.sync.served import served
 
@@ -299,23 +298,9 @@ def test_the_error_of_a_callback_keeps_its_traceback(failure):
 @protocols
 @simulated
 async def test_a_member_that_closes_before_on_assigned_has_run_saves_the_start(site, protocol):
-    async with site.member(group_protocol=protocol, on_assigned=lambda _: None):
+    options = {"group_protocol": protocol, "offset_reset": "latest"}
+    async with site.member(**options, on_assigned=lambda _: None):
         await asyncio.sleep(5.0)
         await site.write(b"order")
-    async with site.member(group_protocol=protocol) as second:
+    async with site.member(**options) as second:
         assert await read(second, 5.0) == [b"order"] * 3
-
-
-@simulated
-async def test_a_beginning_in_the_future_skips_no_new_records(site, monkeypatch):
-    encode = Beginning.encode
-    with monkeypatch.context() as patch:
-        patch.setattr(
-            Beginning, "encode", lambda note: encode(note._replace(time_ms=note.time_ms + 600_000))
-        )
-        async with site.member() as first:
-            await read(first, 3.0)
-    await site.client.admin.delete_group_offsets("g", [("orders", 0)])
-    async with site.member(on_assigned=lambda _: None) as second:
-        await site.write(b"new", 0)
-        assert await read(second, 3.0) == [b"new"]

@@ -460,7 +460,7 @@ async def test_a_waiting_call_can_be_cancelled_and_ends_with_close() -> None:
 
 async def test_old_brokers_get_requests_in_their_versions() -> None:
     async with connected() as (cluster, client):
-        cluster.versions |= {ApiKey.FETCH: 4, ApiKey.METADATA: 5, ApiKey.LIST_OFFSETS: 1}
+        cluster.versions |= {ApiKey.FETCH: 4, ApiKey.METADATA: 5, ApiKey.LIST_OFFSETS: 2}
         _fill(cluster, 10)
         async with client.consumer("t", offset_reset="earliest") as consumer:
             assert await _read(consumer, 10) == _numbers(0, 10)

@@ -13,15 +13,60 @@ from tests.client.consumer.simulated import read, simulated
 protocols = pytest.mark.parametrize("protocol", ["consumer", "classic"])
 
 
+@pytest.mark.parametrize("options", [{}, {"commit": "manual"}, {"commit": "none"}])
+@simulated
+async def test_a_new_group_gets_the_records_that_wait(site, options):
+    await site.write(b"waiting")
+    async with site.member(**options) as consumer:
+        assert await read(consumer) == [b"waiting"] * 3
+
+
+@simulated
+async def test_a_group_that_has_lost_an_offset_starts_at_the_oldest_record(site):
+    await site.write(b"waiting")
+    await site.client.admin.alter_group_offsets("g", {("orders", 1): 1, ("orders", 2): 1})
+    async with site.client.consumer(partitions=[("orders", 0)], group="g") as consumer:
+        assert await read(consumer) == [b"waiting"]
+
+
+@simulated
+async def test_aborted_records_are_left_out_and_an_open_transaction_is_named(site, caplog):
+    async with site.client.producer(transactional_id="shop") as producer:
+        await producer.begin_transaction()
+        await producer.send("orders", b"aborted", partition=0)
+        await site.write(b"behind it", 0)
+        async with site.member() as consumer:
+            assert await read(consumer, 3.0) == []
+            assert "open transaction" not in caplog.text
+            assert await read(consumer, 5.0) == []
+            assert "holds back the records of orders-0 from offset 0 on" in caplog.text
+            await producer.abort_transaction()
+            assert await read(consumer) == [b"behind it"]
+
+
+@simulated
+async def test_an_end_that_is_only_the_start_of_an_open_transaction_is_named(site, caplog):
+    async with site.client.consumer("orders") as consumer:
+        await consumer.end_offsets()
+        assert "open transaction" not in caplog.text
+        async with (
+            site.client.producer(transactional_id="shop") as producer,
+            producer.transaction(),
+        ):
+            await producer.send("orders", b"open", partition=1)
+            assert (await consumer.end_offsets())["orders", 1] == 0
+    assert "holds back the records of orders-1" in caplog.text
+
+
 @protocols
 @simulated
 async def test_a_restart_continues_where_the_group_began(site, protocol):
     await site.write(b"old")
-    async with site.member(group_protocol=protocol) as consumer:
+    async with site.member(group_protocol=protocol, offset_reset="latest") as consumer:
         await consumer.wait_for_assignment()
         assert await site.offsets() == {0: 1, 1: 1, 2: 1}
     await site.write(b"new")
-    async with site.member(group_protocol=protocol) as consumer:
+    async with site.member(group_protocol=protocol, offset_reset="latest") as consumer:
         assert await read(consumer) == [b"new"] * 3
 
 
@@ -30,7 +75,7 @@ async def test_a_restart_continues_where_the_group_began(site, protocol):
 async def test_members_that_start_together_read_no_old_records(site, protocol):
     async def run(delay):
         await asyncio.sleep(delay)
-        async with site.member(group_protocol=protocol) as consumer:
+        async with site.member(group_protocol=protocol, offset_reset="latest") as consumer:
             return await read(consumer, 3.0)
 
     await site.write(b"old")
@@ -43,8 +88,10 @@ async def test_latest_is_the_moment_at_which_the_consumer_was_opened(site):
     async with (
         site.client.consumer("orders") as alone,
         site.client.consumer("^ord") as by_pattern,
-        site.client.consumer(partitions=[("orders", 0)], group="own") as standalone,
-        site.member(group_protocol="classic") as member,
+        site.client.consumer(
+            partitions=[("orders", 0)], group="own", offset_reset="latest"
+        ) as standalone,
+        site.member(group_protocol="classic", offset_reset="latest") as member,
     ):
         await site.write(b"new", 0)
         for consumer in alone, by_pattern, standalone, member:
@@ -53,36 +100,39 @@ async def test_latest_is_the_moment_at_which_the_consumer_was_opened(site):
 
 @simulated
 async def test_added_partitions_are_read_from_their_beginning(site):
-    async with site.member() as consumer:
+    async with site.member(offset_reset="latest") as consumer:
         await consumer.wait_for_assignment()
         await site.client.admin.grow_topic("orders", 4)
         await site.write(b"while it runs", 3)
         assert await read(consumer) == [b"while it runs"]
     await site.client.admin.grow_topic("orders", 5)
     await site.write(b"while it is down", 4)
-    async with site.new_client() as client, client.consumer("orders", group="g") as consumer:
+    async with (
+        site.new_client() as client,
+        client.consumer("orders", group="g", offset_reset="latest") as consumer,
+    ):
         assert await read(consumer) == [b"while it is down"]
 
 
 @simulated
 async def test_a_pattern_owes_its_new_topics_but_an_added_name_starts_at_its_end(site):
     await site.write(b"old")
-    async with site.client.consumer("^orders", group="g") as consumer:
+    async with site.client.consumer("^orders", group="g", offset_reset="latest") as consumer:
         assert await read(consumer, 3.0) == []
     await site.client.create_topic("orders-eu", partitions=1)
     await site.write(b"matches", 0, topic="orders-eu")
     await site.write(b"old", 0, topic="t")
-    async with site.client.consumer("^orders", "t", group="g") as consumer:
+    async with site.client.consumer("^orders", "t", group="g", offset_reset="latest") as consumer:
         assert await read(consumer, 3.0) == [b"matches"]
 
 
 @simulated
 async def test_with_manual_commits_the_first_one_stores_the_starts(site):
     await site.write(b"old")
-    async with site.member(commit="manual") as consumer:
+    async with site.member(commit="manual", offset_reset="latest") as consumer:
         await consumer.wait_for_assignment()
     assert await site.offsets() == {}
-    async with site.member(commit="manual") as consumer:
+    async with site.member(commit="manual", offset_reset="latest") as consumer:
         await site.write(b"new")
         await read(consumer)
         await consumer.commit({("orders", 0): 2})
@@ -134,7 +184,7 @@ async def test_a_group_reads_the_records_that_retention_has_left(site):
     await site.client.admin.alter_group_offsets("g", {("orders", 0): 10, ("orders", 1): 50})
     await site.client.admin.delete_records({("orders", 0): 15})
     await site.write(b"before an offset beyond the end", 1)
-    async with site.member() as consumer:
+    async with site.member(offset_reset="latest") as consumer:
         assert await read(consumer) == [b"order"] * 85
     assert await site.offsets() == {0: 100, 1: 1, 2: 0}
 
@@ -169,34 +219,14 @@ async def test_a_group_has_no_lag_behind_an_aborted_transaction(site):
 
 
 @simulated
-async def test_a_consumer_with_its_own_partitions_saves_its_start_only_if_it_reads(site):
-    await site.write(b"old")
-    async with site.client.consumer(partitions=[("orders", 0)], group="g") as consumer:
-        assert await consumer.committed() == {}
-    assert await site.offsets() == {}
-    async with site.client.consumer(partitions=[("orders", 0)], group="g") as consumer:
-        assert await read(consumer) == []
-    assert await site.offsets() == {0: 1}
-
-
-@simulated
-async def test_a_seek_back_replaces_the_start_of_a_new_group(site):
-    await site.write(b"old")
-    async with site.member() as consumer:
-        await consumer.wait_for_assignment()
-        await consumer.seek_to_beginning()
-    assert await site.offsets() == {0: 0, 1: 0, 2: 0}
-
-
-@simulated
 async def test_a_consumer_with_its_own_partitions_reads_added_ones_from_their_beginning(site):
     chosen = [("orders", index) for index in range(5)]
-    async with site.client.consumer(partitions=chosen[:3], group="g") as consumer:
+    async with site.client.consumer(
+        partitions=chosen[:3], group="g", offset_reset="latest"
+    ) as consumer:
         await site.client.admin.grow_topic("orders", 5)
         await site.write(b"new", 3, 4)
         consumer.assign(chosen[:4])
-        assert await read(consumer) == [b"new"]
-    async with site.client.consumer(partitions=chosen, group="g") as consumer:
         assert await read(consumer) == [b"new"]
 
 
@@ -204,7 +234,9 @@ async def test_a_consumer_with_its_own_partitions_reads_added_ones_from_their_be
 async def test_programs_that_divide_the_partitions_read_no_old_records(site):
     await site.write(b"old")
     for index in range(3):
-        async with site.client.consumer(partitions=[("orders", index)], group="g") as consumer:
+        async with site.client.consumer(
+            partitions=[("orders", index)], group="g", offset_reset="latest"
+        ) as consumer:
             assert await read(consumer) == []
 
 
@@ -217,22 +249,13 @@ async def test_calls_that_never_wait_are_enough_to_start(site, group, topic):
     await site.write(b"old")
     topics, partitions = ([topic], []) if topic else ([], [("orders", 0)])
     async with site.new_client() as client:
-        consumer, values = client.consumer(*topics, partitions=partitions, group=group), []
+        consumer, values = (
+            client.consumer(*topics, partitions=partitions, group=group, offset_reset="latest"),
+            [],
+        )
         for turn in range(40):
             if turn == 20:
                 await site.write(b"new", 0)
             values += [record.value for record in await consumer.next_batch(timeout=0) or ()]
             await asyncio.sleep(0.1)
     assert values == [b"new"]
-
-
-@simulated
-async def test_records_that_an_added_partition_has_lost_are_named(site, caplog):
-    async with site.member() as consumer:
-        await consumer.wait_for_assignment()
-    await site.client.admin.grow_topic("orders", 4)
-    await site.write(b"order", 3, count=10)
-    await site.client.admin.delete_records({("orders", 3): 4})
-    async with site.member() as consumer:
-        assert len(await read(consumer, 3.0)) == 6
-    assert "offsets 0 to 3 were deleted before they were read" in caplog.text

@@ -14,15 +14,13 @@ from pegel.runtime.caller import calling_thread
 from tests.client.consumer.simulated import read, simulated
 from tests.client.sync.served import served
 
-STARTS = {0: 0, 1: 0, 2: 0}
-
 
 @simulated
 async def test_the_first_transaction_includes_what_was_gathered_for_it(site):
     async with site.client.producer(transactional_id="x") as producer, site.member() as consumer:
         await site.write(b"order", count=10)
         assert len(await read(consumer)) == 30
-        assert await site.offsets() == STARTS
+        assert await site.offsets() == {}
         await producer.begin_transaction(consumer)
         await producer.abort_transaction()
         assert len(await read(consumer)) == 30
@@ -37,7 +35,7 @@ async def test_without_a_transaction_only_a_clean_close_commits_what_was_held(si
             await read(consumer)
             if fails:
                 raise ZeroDivisionError
-    assert await site.offsets() == dict.fromkeys(range(3), 0 if fails else 1)
+    assert await site.offsets() == ({} if fails else dict.fromkeys(range(3), 1))
 
 
 @pytest.mark.parametrize(
@@ -175,7 +173,7 @@ async def test_a_close_commits_what_another_task_gathered_only_if_that_task_retu
             await asyncio.sleep(2.0)
     task.cancel()
     await asyncio.gather(task, return_exceptions=True)
-    assert await site.offsets() == dict.fromkeys(range(3), 1 if reader == "returns" else 0)
+    assert await site.offsets() == (dict.fromkeys(range(3), 1) if reader == "returns" else {})
 
 
 @simulated
@@ -204,4 +202,4 @@ async def test_what_a_thread_gathered_before_it_died_is_not_committed(site):
         await asyncio.create_task(gather())
         await producer.close()
         await asyncio.sleep(2.0)
-    assert await site.offsets() == STARTS
+    assert await site.offsets() == {}

@@ -14,7 +14,7 @@ from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
 from pegel.config import ProducerOptions
 from pegel.errors import PegelError
-from pegel.producer.checks import _tell_seconds, check_timestamps
+from pegel.producer.checks import check_timestamps, unchanged_timestamps
 from pegel.protocol.record_batch.encode import encode_batch
 
 
@@ -132,16 +132,11 @@ async def test_headers_that_are_no_pairs_are_refused(headers: Any, message: str)
             await client.send_many("t", [b"v"], headers=[headers])
 
 
-def test_seconds_in_the_place_of_milliseconds_are_told_once(
-    caplog: pytest.LogCaptureFixture,
-) -> None:
-    _tell_seconds.cache_clear()
-    check_timestamps([1_700_000_000_000])
-    assert not caplog.records
-    check_timestamps([1_700_000_000, 1_700_000_001])
-    check_timestamps([1_700_000_002])
-    (told,) = caplog.messages
-    assert "if seconds were meant, multiply them by 1000" in told
+def test_seconds_in_the_place_of_milliseconds_are_refused_unless_the_day_is_meant() -> None:
+    assert check_timestamps([0, 1_700_000_000_000]) == [0, 1_700_000_000_000]
+    with pytest.raises(ValueError, match="multiply seconds by 1000, or give a datetime"):
+        check_timestamps([0, 1_700_000_000, 1_700_000_000_000])
+    assert check_timestamps(unchanged_timestamps([1_700_000_001, 5])) == [1_700_000_001, 5]
 
 
 async def test_limits_may_be_floats_and_times_may_be_ints_also_for_compiled_code() -> None:
@@ -164,7 +159,9 @@ async def test_a_timeout_that_is_no_number_closes_nothing() -> None:
         producer = client.producer()
         consumer = client.consumer("t", offset_reset="earliest")
         for closable in (producer, consumer):
-            with pytest.raises(TypeError, match="timeout must be a number, not str: '5'"):
+            with pytest.raises(
+                TypeError, match="timeout must be a number of seconds, not str: '5'"
+            ):
                 await closable.close(timeout="5")
         await producer.send("t", b"still open")
         assert (await anext(consumer)).value == b"still open"

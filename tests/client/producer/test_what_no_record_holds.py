@@ -16,7 +16,7 @@ IMPOSSIBLE = [
     (
         {"timestamp": 1.5},
         TypeError,
-        "timestamp must be an int, milliseconds since the epoch, not float",
+        "timestamp must be a datetime or an int, milliseconds since the epoch, not float",
     ),
     ({"timestamp": 1 << 63}, ValueError, r"below 2\*\*63"),
     ({"timestamp": -1}, ValueError, "at least 0"),

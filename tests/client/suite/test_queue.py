@@ -38,11 +38,13 @@ def test_each_job_is_done_once(client: Any, jobs: str) -> None:
         for job in queue:
             done.append((job.value, job.deliveries))
             if len(done) == 5:
+                job.accept()
                 break
     with client.queue(jobs, group=jobs) as queue:
         for job in queue:
             done.append((job.value, job.deliveries))
             if job.value == b"9":
+                job.accept()
                 break
     assert sorted({value for value, _ in done}) == [b"%d" % number for number in range(10)]
     assert len(done) == 10
@@ -91,7 +93,7 @@ def test_another_worker_gets_what_one_has_left(
     client: Any, system: System, flavour: str, jobs: str
 ) -> None:
     with client.queue(jobs, group=jobs, prefetch=10) as queue:
-        assert next(queue).value == b"0"
+        next(queue).accept()
     with connect(flavour, system.bootstrap) as other, other.queue(jobs, group=jobs) as queue:
         job = next(queue)
         # Only Pegel's brokers know that nobody has begun it.
@@ -165,38 +167,3 @@ def test_a_group_of_consumers_is_no_queue(client: Any, jobs: str) -> None:
             client.queue(jobs, group=group) as queue,
         ):
             next(queue)
-
-
-def test_a_new_group_gets_what_is_written_while_it_works(
-    client: Any, system: System, flavour: str, new_topic: New
-) -> None:
-    """In partitions of other brokers, which this worker has not taken a job from yet."""
-    topic = new_topic(partitions=3)
-    try:
-        client.admin.alter_config(
-            ConfigResourceType.GROUP, topic, {"share.auto.offset.reset": "latest"}
-        )
-    except PegelError as error:
-        pytest.skip(f"this system has no share groups: {error}")
-    first = threading.Event()
-
-    def write() -> None:
-        with connect(flavour, system.bootstrap) as writer:
-            while not first.wait(0.01):  # the group begins with one of these
-                writer.send(topic, b"before", partition=0)
-
-    thread = threading.Thread(target=write)
-    thread.start()
-    try:
-        with client.queue(topic, group=topic) as queue:
-            next(queue)
-            first.set()
-            thread.join()
-            after = {b"%d" % partition for partition in range(3)}
-            for partition in range(3):
-                client.send(topic, b"%d" % partition, partition=partition)
-            while after:
-                after.discard(next(queue).value)
-    finally:
-        first.set()
-        thread.join()

@@ -159,6 +159,6 @@ def test_aborted_transactions_are_skipped(client: Any, new_topic: New, system: S
             producer.commit_transaction(30)
         else:
             producer.abort_transaction(30)
-    with client.consumer(topic, offset_reset="earliest", isolation="read_committed") as consumer:
-        assert [r.value for r in islice(consumer, 2)] == [b"kept", b"kept too"]
-    assert [r.value for r in read(client, topic, 3)] == [b"kept", b"aborted", b"kept too"]
+    with client.consumer(topic, offset_reset="earliest", isolation="read_uncommitted") as consumer:
+        assert [r.value for r in islice(consumer, 3)] == [b"kept", b"aborted", b"kept too"]
+    assert [r.value for r in read(client, topic, 2)] == [b"kept", b"kept too"]

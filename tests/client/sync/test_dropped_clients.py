@@ -93,7 +93,8 @@ pegel.Client(sys.argv[1])  # which is still closing at the end
     if is_refused:
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
     command = [sys.executable, "-c", program, cluster.bootstrap]
-    ended = subprocess.run(command, capture_output=True, text=True, timeout=100, check=True)
+    ended = subprocess.run(command, capture_output=True, text=True, timeout=100, check=False)
+    assert ended.returncode == (120 if is_refused else 0)
     if is_refused:
         assert "1 record that nobody awaited" in ended.stderr
     else:

@@ -229,7 +229,8 @@ def _run(
                     cluster.brokers[1].stop()
                     await asyncio.sleep(0.1)
                 out, err = await process.communicate(b"")
-            assert process.returncode == 0, err.decode()
+            is_lost = b"not acknowledged when" in err or b"that nobody awaited" in err
+            assert process.returncode in ((0, 120) if is_lost else (0,)), err.decode()
             return out.decode(), err.decode(), topic.partitions[0].values()
 
     return asyncio.run(main())

@@ -92,20 +92,19 @@ class Table:
 
 
 @pytest.mark.parametrize(
-    ("values", "keys", "warning"),
+    ("values", "keys", "says"),
     [
-        ({"user": "ann"}, None, "a dict as its values, and takes each of its keys for a value"),
-        ("[3]", None, "a str as its values, and takes each of its letters"),
-        (Table(), None, "a Table as its values, and takes each of its columns"),
-        ([1, 2, 3], "bob", "a str as its keys, and takes each of its letters for a key"),
-        ({"user": "ann"}.values(), {"user": "ann"}.keys(), None),
+        ({"user": "ann"}, None, r"not dict: write \[value\] .* each of its keys"),
+        ("[3]", None, "each of its letters"),
+        (Table(), None, "each of its columns"),
+        ([1, 2, 3], "bob", r"not str: write \[key\]"),
     ],
 )
-def test_one_value_in_place_of_a_list_is_logged_once(client, caplog, values, keys, warning):
+def test_one_value_in_place_of_a_list_is_refused(client, values, keys, says):
     producer = client.producer(key_serializer=str.encode, value_serializer=pegel.to_json)
-    for _ in range(2):
+    with pytest.raises(TypeError, match=says):
         producer.send_many("t", values, keys=keys)
-    assert [warning in line for line in caplog.messages] == ([True] if warning else [])
+    assert producer.send_many("t", {"user": "ann"}.values(), keys={"user": 1}.keys()).count == 1
 
 
 def test_a_column_without_a_serializer_is_still_refused(client):

@@ -27,7 +27,7 @@ class Features:
         with client.queue("orders", group="workers") as queue:
             for job in queue:
                 assert job.value == value
-                break
+                queue.stop()
 
     def wait_until_in_sync(self):
         def is_in_sync():

@@ -59,7 +59,9 @@ class Service:
             text = "".join(path.read_text() for path in self._folder.glob(f"{self.group}-*.out"))
             return Counter(map(int, re.findall(r"processed b'(\d+)'", text)))
         found, options = Counter(), {"offset_reset": "earliest", "isolation": "read_committed"}
-        with self._client.consumer(RESULTS[self.group]) as uncommitted:
+        with self._client.consumer(
+            RESULTS[self.group], isolation="read_uncommitted"
+        ) as uncommitted:
             ends = uncommitted.end_offsets()
         with self._client.consumer(RESULTS[self.group], **options) as consumer:
             while not consumer.reached(ends):

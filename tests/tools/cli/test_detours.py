@@ -26,7 +26,7 @@ def test_commands_that_people_expect_get_a_hint(typed, hint):
     [
         (b'{"order": 1}\n', ["--json-lines"], 1, "leave out --json-lines"),
         (b'[\n  {"order": 1}\n]\n', ["--json-lines"], 1, "jq -c"),
-        (b'[\n  {"order": 1}\n]\n', [], 0, "jq -c"),
+        (b'[\n  {"order": 1}\n]\n', [], 1, "jq -c"),
         (b'[1, 2]\n{"order": 1}\n', [], 0, ""),
     ],
 )
@@ -63,10 +63,9 @@ async def test_a_list_of_topics_contains_their_names(site):
 
 
 @simulated
-async def test_pausing_no_partitions_is_explained_once(site, caplog):
+async def test_pausing_no_partitions_is_refused(site):
     async with site.client.consumer("orders") as consumer:
         consumer.pause(*consumer.assignment)
-        assert "does nothing" not in caplog.text
-        for call in consumer.pause, consumer.pause, consumer.resume:
-            call()
-    assert caplog.text.count("does nothing") == 2
+        for call in consumer.pause, consumer.resume:
+            with pytest.raises(ValueError, match=r"\(\*consumer.assignment\)"):
+                call()

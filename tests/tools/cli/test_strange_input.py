@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gzip
 import json
 import os
 import signal
@@ -274,7 +275,7 @@ async def test_a_setting_with_a_time_unit() -> None:
     async with fake_cluster() as cluster:
         code, _, err = await pegel(cluster, "topics", "alter", "t", "--config", "retention.ms=2d")
         assert code == 2
-        assert "retention.ms takes no unit: write retention.ms=172800000" in err
+        assert "retention.ms takes a plain whole number: write retention.ms=172800000" in err
         for value, told in (("604800", True), ("604800000", False)):
             create = ("topics", "create", f"t{value}", "--set", f"retention.ms={value}")
             code, _, err = await pegel(cluster, *create)
@@ -331,13 +332,30 @@ def test_a_rejected_password_from_the_environment_is_mentioned(tmp_path: Path) -
 
 
 @pytest.mark.process
-async def test_line_endings_of_old_macs_are_reported() -> None:
+@pytest.mark.parametrize(
+    ("stdin", "advice"),
+    [
+        (b"a,1\rb,2\r", "tr '\\r' '\\n'"),
+        (gzip.compress(b"a,1\n", mtime=0), "unpack it first"),
+        (b'"Smith, J",1\n', "quotes"),
+        (b"sep=,\na,1\n", "sep="),
+    ],
+    ids=["old Mac", "gzip", "quotes", "sep"],
+)
+async def test_input_whose_lines_are_no_records_is_refused(stdin, advice) -> None:
     async with fake_cluster() as cluster:
-        cluster.add_topic("t")
-        for stdin, told in ((b"one\rtwo\r", True), (b"one\r\ntwo\r\n", False)):
-            code, _, err = await pegel(cluster, "produce", "t", stdin=stdin)
-            assert code == 0, err
-            assert ("tr '\\r' '\\n'" in err) is told
+        log = cluster.add_topic("t").partitions[0]
+        code, _, err = await pegel(cluster, "produce", "t", "-K,", stdin=stdin)
+        assert (code, advice in err, log.values()) == (1, True, [])
+        assert (await pegel(cluster, "produce", "t", "--encoding", "bytes", stdin=stdin))[0] == 0
+
+
+@pytest.mark.process
+async def test_the_marks_of_joined_files_are_no_part_of_a_record() -> None:
+    async with fake_cluster() as cluster:
+        log = cluster.add_topic("t").partitions[0]
+        await pegel(cluster, "produce", "t", stdin="\ufeffa\r\n\ufeffb\r\r\n\x1a".encode())
+        assert log.values() == [b"a", b"b"]
 
 
 @pytest.mark.process
@@ -366,13 +384,15 @@ def test_only_a_missing_right_is_to_be_granted() -> None:
 
 
 @pytest.mark.process
-@pytest.mark.parametrize(("separator", "warns"), [("123", True), ("::", False), ("\\t", False)])
-async def test_a_separator_that_looks_like_a_key_gets_a_warning(separator, warns) -> None:
+@pytest.mark.parametrize(
+    ("separator", "is_refused"), [("123", True), ("::", False), ("\\t", False)]
+)
+async def test_a_separator_that_looks_like_a_key_is_refused(separator, is_refused) -> None:
     async with fake_cluster() as cluster:
         cluster.add_topic("t")
         code, _, err = await pegel(cluster, "produce", "t", "-K", separator, stdin=b"a123::\tb\n")
-    assert code == 0
-    assert ("to give the records this key, use --key" in err) == warns
+    assert code == (2 if is_refused else 0)
+    assert ("to give the records this key, use --key" in err) == is_refused
 
 
 @pytest.mark.process
@@ -381,6 +401,6 @@ async def test_a_key_is_deleted_by_an_empty_line_but_not_by_empty_input(data) ->
     async with fake_cluster() as cluster:
         log = cluster.add_topic("t").partitions[0]
         code, _, err = await pegel(cluster, "produce", "t", "--key", "k", "-Z", stdin=data)
-    assert code == 0
+    assert code == (0 if data else 1)
     assert [decode_batch(batch[1]).values for batch in log.batches] == [[None]] * len(data)
     assert ("no tombstone was written" in err) == (not data)

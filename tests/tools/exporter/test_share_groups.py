@@ -74,7 +74,7 @@ async def test_jobs_written_during_a_collection_do_not_look_old(
         await client.send_many("jobs", [b"old"] * 5, timestamps=hour_ago)
         async with client.queue("jobs", group="workers") as queue:
             for _ in range(5):
-                await anext(queue)
+                (await anext(queue)).accept()
 
         async def late(cluster: Cluster, group: str, timeout: float) -> Positions:
             await client.send_many("jobs", [b"new"] * 3)

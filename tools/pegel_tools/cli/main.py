@@ -139,7 +139,7 @@ def pegel() -> None:
     pegel up                          run three brokers on localhost:9092
     pegel topics create orders        create a topic
     seq 10 | pegel produce orders     write lines
-    pegel consume orders --from-beginning --exit-at-end
+    pegel consume orders --exit-at-end
     """
 
 

@@ -23,7 +23,7 @@ async def plan_reset(
 
     All results are limited to the offsets that exist in the partition.
     """
-    async with client.consumer(partitions=partitions) as consumer:
+    async with client.consumer(partitions=partitions, isolation="read_uncommitted") as consumer:
         starts, ends = await consumer.beginning_offsets(), await consumer.end_offsets()
         if earliest:
             found = starts
@@ -45,6 +45,6 @@ async def at_end(
     client: AsyncClient, offsets: Mapping[TopicPartition, int]
 ) -> list[TopicPartition]:
     """The partitions in which these offsets leave nothing to read."""
-    async with client.consumer(partitions=list(offsets)) as consumer:
+    async with client.consumer(partitions=list(offsets), isolation="read_uncommitted") as consumer:
         ends = await consumer.end_offsets()
     return [tp for tp, offset in offsets.items() if offset >= ends[tp]]

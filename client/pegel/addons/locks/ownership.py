@@ -9,7 +9,7 @@ from contextlib import suppress
 from pegel.addons.locks.places import Place
 from pegel.addons.locks.session import Session
 from pegel.errors import LockError, LockLostError
-from pegel.runtime.integers import as_int
+from pegel.runtime.arguments import as_timeout
 from pegel.runtime.timeouts import time_limit
 
 
@@ -31,7 +31,7 @@ class Loss:
         released.
         """
         with suppress(TimeoutError):
-            async with time_limit(as_int(timeout)):
+            async with time_limit(as_timeout(timeout)):
                 await self._decided.wait()
         return self.is_set()
 

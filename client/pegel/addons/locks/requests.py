@@ -24,7 +24,7 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionResponse,
 )
 from pegel.protocol.shared_state import OperationKind, SessionRequestKind
-from pegel.runtime.integers import as_int
+from pegel.runtime.arguments import as_timeout
 
 R = TypeVar("R", StateTransactionResponse, StateSessionResponse)
 
@@ -121,7 +121,7 @@ class StateRequests:
         first: Endpoint | None = None,
     ) -> R:
         cluster, clock = self._cluster, self._cluster.clock
-        wait = cluster.options.request_timeout if timeout is None else as_int(timeout)
+        wait = cluster.options.request_timeout if timeout is None else as_timeout(timeout)
         started = clock.monotonic()
         deadline = started + wait
         repeatable_until, attempts = started + REPEATABLE, 0

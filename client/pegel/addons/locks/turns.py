@@ -24,9 +24,8 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionResponse,
 )
 from pegel.protocol.messages.watch_state import StateRange, WatchStateResponse
-from pegel.runtime.arguments import check_number
+from pegel.runtime.arguments import as_timeout, check_number
 from pegel.runtime.caller import calling_task, calling_thread
-from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import end_tasks, shielded, time_limit
 
@@ -132,7 +131,7 @@ class Contender:
         if timeout is None:
             timeout = contest.timeout
         else:
-            timeout = as_int(timeout)
+            timeout = as_timeout(timeout)
             check_number("timeout", timeout)
         now = self._cluster.clock.monotonic
         ends = None if timeout is None else now() + timeout

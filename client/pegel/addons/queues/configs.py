@@ -50,19 +50,8 @@ async def group_config(
                 needs="describe-configs",
                 name=group,
             )
-    return next((config.value for result in response.results for config in result.configs), None)
-
-
-async def begins_at_the_end(cluster: Cluster, group: str, timeout: float) -> bool:
-    """Whether a new group gets only what is written after its leaders have been asked for jobs.
-
-    That is the default, and assumed if this client may not know.
-    """
-    try:
-        told = await group_config(cluster, group, "share.auto.offset.reset", timeout)
-    except BrokerError:
-        return True
-    return told in {None, "latest"}
+    configs = (config for result in response.results for config in result.configs)
+    return next((config.value for config in configs if config.name == name), None)
 
 
 async def last_delivery_of_work(cluster: Cluster, group: str, attempts: int, timeout: float) -> int:
@@ -80,6 +69,9 @@ async def attempts_within_limit(
 
     After the last delivery that the limit allows, brokers give a job up. They know of no topic for
     dead letters, so its workers have to be faster.
+
+    Raises:
+        ValueError: the limit does not allow the ``wanted`` attempts.
     """
     try:
         told = await group_config(cluster, group, _LIMIT, timeout)
@@ -97,16 +89,12 @@ async def attempts_within_limit(
         return _ATTEMPTS if wanted is None else wanted
     most = max(1, int(told) - 1)
     if wanted is not None and wanted > most:
-        _log.warning(
-            "share group %r: attempts=%d is lowered to %d, because brokers give up on a job after "
-            "%d deliveries, and it would not reach the dead-letter topic. %s",
-            group,
-            wanted,
-            most,
-            most + 1,
-            _how_to_raise(group, most + 1, wanted + 1),
+        raise ValueError(
+            f"attempts must be at most {most}, not {wanted}, because brokers give up on a job of "
+            f"share group {group!r} after {most + 1} deliveries. "
+            + _how_to_raise(group, most + 1, wanted + 1)
         )
-    return most if wanted is None else min(wanted, most)
+    return wanted or most
 
 
 def _how_to_raise(group: str, limit: int, wanted: int) -> str:
@@ -115,7 +103,7 @@ def _how_to_raise(group: str, limit: int, wanted: int) -> str:
     possible = min(wanted, _HIGHEST)
     if possible > limit:
         command = f"pegel groups configs {shlex.quote(group)} --set {_LIMIT}={possible}"
-        steps.append(f"To raise that limit: `{command}`, then restart the workers")
+        steps.append(f"To raise that limit: `{command}`")
     if wanted > possible:
         steps.append(
             f"Brokers allow no limit above their {_HIGHEST_LIMIT}, which is {_HIGHEST} by default"

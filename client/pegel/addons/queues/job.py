@@ -36,6 +36,7 @@ class Job(Generic[V]):
     Attributes:
         deliveries: how often the job has been delivered, including this time.
         outcome: what the broker is told when the loop comes back for the next job.
+        is_accepted: ``accept`` was called.
         is_settled: the outcome is final, and cannot be changed any more.
         reason: what was passed to ``reject``.
         id: a key for idempotence. No other job has the same id, even after the topic is created
@@ -56,6 +57,7 @@ class Job(Generic[V]):
     is_settled: bool = field(default=False, repr=False)
     reason: str = field(default="", repr=False)
     id: str = field(default="", repr=False)
+    is_accepted: bool = field(default=False, repr=False)
 
     def __post_init__(self) -> None:
         if self.id:
@@ -69,12 +71,17 @@ class Job(Generic[V]):
         """The job's position, such as ``jobs-0@17``. Use ``id`` to detect a job that runs twice."""
         return f"{self.topic}-{self.partition}@{self.offset}"
 
+    def accept(self) -> None:
+        """Mark the job as done; call this before you leave a loop over a queue with ``break``."""
+        self._choose(Outcome.ACCEPT)
+        self.is_accepted = self.outcome is Outcome.ACCEPT
+
     def release(self) -> None:
         """Return the job to the queue, so that this or another worker gets it again."""
         self._choose(Outcome.RELEASE)
 
     def reject(self, reason: str = "") -> None:
-        """Give up on the job for good; it goes to the dead-letter topic if the queue has one.
+        """Give up on the job for good; it goes to the dead-letter topic.
 
         Args:
             reason: the error in the dead letter, in the log and in ``pegel groups describe``.

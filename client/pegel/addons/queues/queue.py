@@ -7,16 +7,15 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import sys
 from collections.abc import AsyncIterator
 from contextlib import suppress
 from functools import partial
 from types import TracebackType
 
-from pegel.addons.queues.dead_letters import describe_error
+from pegel.addons.queues.dead_letters import describe_error, describe_failed_send
+from pegel.addons.queues.iterators import BY_HAND, AsyncJobIterator
 from pegel.addons.queues.job import Job, Outcome, describe_outcome
 from pegel.addons.queues.lock_keeper import AcquiredJob
-from pegel.addons.queues.loop import AsyncJobIterator, Loop, Progress
 from pegel.addons.queues.supply import JobSupply
 from pegel.cluster.ending import AFTER_ANY_EXCEPTION, closing, leave_block
 from pegel.cluster.overlapping_closes import OverlappingCloses
@@ -25,13 +24,7 @@ from pegel.runtime.timeouts import retrieve
 
 _log = logging.getLogger("pegel.consumer")
 
-_INTERRUPTED = "the loop over the queue was interrupted, probably by an exception"
-_INTERCEPTED = (
-    "the loop ended before it got the job, perhaps by an exception in map() or the like; loop over "
-    "the queue itself, or use client.work"
-)
-_STILL_IN_BODY = "the loop that received it never asked for the next job"
-_NOT_CLOSED = "the queue was not closed; use it in a `with` block"
+_UNFINISHED = "the loop ended before it asked for the next job, and job.accept() was not called"
 
 
 class Queue:
@@ -43,10 +36,10 @@ class Queue:
             async for job in queue:
                 await work(job.value)
 
-    A job is done when the loop comes back for the next one, or is left with ``break`` or
-    ``return``. An exception that ends the loop, or ``job.release()``, returns the job to the queue
-    to be delivered again. After ``job.reject()``, the job is not delivered again. The lock of a
-    long-running job is renewed.
+    A job is done when the loop comes back for the next one. If the loop ends early, by ``break``,
+    ``return`` or an exception, the job is released and delivered again, unless you have called
+    ``job.accept()``. ``job.release()`` releases it too, and ``job.reject()`` makes it a dead
+    letter. The lock of a long-running job is renewed.
 
     Do not hand jobs to other tasks or threads, because they would count as done too early. To run
     several jobs at a time, use ``client.work``.
@@ -56,8 +49,9 @@ class Queue:
         self._supply = supply
         self._prefetch = prefetch
         self._current: AcquiredJob | None = None  # being worked on
-        self._loop = Loop()  # the loop that has the current job
+        self._loop = BY_HAND  # the loop that has the current job
         self._event_loop: asyncio.AbstractEventLoop | None = None  # None: it was never used
+        self._failed_sends = 0  # when the current job began
         self._is_reading = False
         self._stopped = False
         self._closes = OverlappingCloses("the queue", has_writes=False, has_callbacks=False)
@@ -89,9 +83,9 @@ class Queue:
         Raises:
             PegelError: the group or a topic cannot be used.
         """
-        return await self._next_job(Loop())
+        return await self._next_job(BY_HAND)
 
-    async def _next_job(self, loop: Loop) -> Job:
+    async def _next_job(self, loop: object) -> Job:
         """As ``__anext__``, for this loop."""
         if self._closes.has_begun:
             raise ClosedError("the queue is closed")
@@ -102,12 +96,10 @@ class Queue:
         self._event_loop = asyncio.get_running_loop()
         self._is_reading = True
         try:
-            # The body of a loop may take more jobs with ``next``.
-            if (self._loop.progress, loop.progress) == (Progress.IN_BODY, Progress.UNSEEN):
-                loop = self._loop
-            await self._finish(doubt="" if loop is self._loop else self._doubt(""))
+            await self._finish(came_back=self._loop in (loop, BY_HAND))
             self._loop = loop
             self._current = await self._begin_next()
+            self._failed_sends = self._supply.failed_sends
             return self._current.job
         finally:
             self._is_reading = False
@@ -129,35 +121,35 @@ class Queue:
 
     # -- what became of a job
 
-    def _doubt(self, if_unseen: str) -> str:
-        """Return why the current job may not be done, or "" if it is done."""
-        match self._loop.progress:
-            case Progress.LEFT_BY_BREAK:
-                return ""
-            case Progress.UNSEEN:
-                return if_unseen
-            case Progress.IN_BODY:
-                return _STILL_IN_BODY
-            case Progress.INTERRUPTED:
-                return _INTERRUPTED
-            case Progress.INTERCEPTED:
-                return _INTERCEPTED
+    async def _doubt(self, held: AcquiredJob, came_back: bool) -> str:
+        """Return why the job may not be done, or "" if it is done."""
+        if not (came_back or held.job.is_accepted):
+            return _UNFINISHED
+        try:
+            waiting = self._supply.wait_for_output(
+                self._failed_sends, is_closing=self._closes.has_begun
+            )
+            failure = await waiting
+        except asyncio.CancelledError:
+            self._current = held  # the next call decides
+            raise
+        return "" if failure is None else describe_failed_send(failure)
 
-    async def _finish(self, doubt: str, error: BaseException | None = None) -> None:
+    async def _finish(self, *, came_back: bool, error: BaseException | None = None) -> None:
         """Decide what became of the current job; the next request tells the broker."""
         held, self._current = self._current, None
         if held is None:
             return
         job, supply = held.job, self._supply
         why = describe_outcome(job)
-        if job.outcome is Outcome.ACCEPT and (doubt or error is not None):
+        if job.outcome is Outcome.ACCEPT and (doubt := await self._doubt(held, came_back)):
             job.outcome, why = Outcome.RELEASE, doubt
             if error is None:
-                _log.warning("the job %s does not count as done: %s", job.origin, doubt)
+                _log.warning("the job %s is released: %s", job.origin, why)
         job.is_settled = True
         if error is not None:
             why = job.reason or describe_error(error)
-        is_used_up = supply.has_dead_letters and supply.is_last_delivery(held)
+        is_used_up = supply.is_last_delivery(held)
         if job.outcome is Outcome.REJECT or (job.outcome is Outcome.RELEASE and is_used_up):
             try:
                 await supply.give_up(held, why, job.deliveries)
@@ -180,40 +172,31 @@ class Queue:
     async def close(self) -> None:
         """Report the current job's outcome, release prefetched jobs, and leave the group.
 
-        While an exception is being handled, as in a ``finally`` block, the current job does not
-        count as done.
+        The current job is released too, unless it has been accepted or rejected.
 
         Raises:
             PegelError: the brokers did not confirm the last jobs, which may be delivered again.
                 While an exception is being handled, or after a cancellation, that is only logged.
         """
-        await self._close_after(sys.exception())
-
-    async def _close_after(self, error: BaseException | None) -> None:
         with closing("the queue", logs=AFTER_ANY_EXCEPTION):
-            await self._close(error=error)
+            await self._close()
 
     async def _close_with_client(self) -> None:
-        """Close a queue that may have been forgotten."""
-        with closing("the queue", logs=AFTER_ANY_EXCEPTION):
-            await self._close(if_unseen=_NOT_CLOSED)
+        await self.close()
 
-    async def _close(self, *, error: BaseException | None = None, if_unseen: str = "") -> None:
-        await self._closes.run(partial(self._end, if_unseen, error), self._supply.timeout)
+    async def _close(self, *, error: BaseException | None = None) -> None:
+        await self._closes.run(partial(self._end, error), self._supply.timeout)
 
     def _on_dropped(self) -> None:
-        self._closing = asyncio.create_task(
-            self._close(if_unseen=_NOT_CLOSED), name="close a queue"
-        )
+        self._closing = asyncio.create_task(self._close(), name="close a queue")
         self._closing.add_done_callback(retrieve)
 
-    async def _end(self, if_unseen: str, error: BaseException | None) -> None:
-        doubt = self._doubt(if_unseen)
+    async def _end(self, error: BaseException | None) -> None:
         is_stopped, self._stopped = self._stopped, True  # a loop that waits for jobs ends
         last = self._current
         was_lost = last is not None and last.is_lost
         try:
-            await self._finish(doubt, error)
+            await self._finish(came_back=False, error=error)
         except PegelError as failure:
             _log.warning(
                 "a job stays in the queue, because its dead letter was not written: %s", failure

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 
@@ -12,7 +11,7 @@ from pegel.addons.queues.calls.in_process import InProcess
 from pegel.addons.queues.configs import attempts_within_limit, last_delivery_of_work
 from pegel.addons.queues.dead_letters import DeadLetters
 from pegel.addons.queues.queue import Queue
-from pegel.addons.queues.start import begin_with_oldest, warn_of_skipped_jobs
+from pegel.addons.queues.start import apply_defaults
 from pegel.addons.queues.supply import JobSupply
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.addons.queues.worker import StopEvent, Worker
@@ -46,19 +45,10 @@ class Queues:
         """See ``AsyncClient.queue``."""
         if not topics or not group or prefetch < 1 or (attempts is not None and attempts < 1):
             raise ValueError("give topics and a group; prefetch and attempts must be at least 1")
-        if attempts is not None and dead_letters is None:
-            warnings.warn(
-                "attempts is ignored without dead_letters, a topic for the jobs that fail: the "
-                "group's share.delivery.count.limit says how often a job is delivered",
-                stacklevel=3,
-            )
-
-        async def find_last_delivery() -> int:
-            if dead_letters is None:
-                return 0
-            timeout = self._cluster.options.request_timeout
-            return await attempts_within_limit(self._cluster, group, attempts, timeout)
-
+        cluster = self._cluster
+        find_last_delivery = partial(
+            attempts_within_limit, cluster, group, attempts, cluster.options.request_timeout
+        )
         supply = self._supply(topics, group, dead_letters, find_last_delivery)
         queue = Queue(supply, prefetch=prefetch)
         self._on_open(queue)
@@ -86,7 +76,6 @@ class Queues:
             self._supply(topics, group, dead_letters, find_last_delivery),
             _caller(handler, options),
             options,
-            prepare=partial(begin_with_oldest, self._admin, cluster, group, topics),
             stop=stop,
             random=cluster.random,
         )
@@ -104,23 +93,21 @@ class Queues:
             check_topic_name(name)
             if name.startswith("^"):
                 raise ValueError(f"a queue takes the names of topics, not a pattern: {name!r}")
-        if dead_letters in topics:
+        # A job may fit into its own topic only because it was compressed.
+        new_producer = partial(Producer, self._cluster, ProducerOptions(compression="zstd"))
+        letters = DeadLetters(dead_letters, group, self._admin, new_producer)
+        if letters.topic in topics:
             raise ValueError(
-                f"dead_letters={dead_letters!r} is a topic of the queue itself, so jobs that fail "
-                "would come back as new ones: name another topic"
+                f"the dead-letter topic {letters.topic!r} is a topic of the queue itself, so jobs "
+                "that fail would come back as new ones: name another topic as dead_letters"
             )
-        letters = None
-        if dead_letters is not None:
-            # A job may fit into its own topic only because it was compressed.
-            options = ProducerOptions(compression="zstd")
-            letters = DeadLetters(dead_letters, group, partial(Producer, self._cluster, options))
         return JobSupply(
             self._cluster,
             topics,
             group,
             dead_letters=letters,
             find_last_delivery=find_last_delivery,
-            on_new=partial(warn_of_skipped_jobs, self._admin, group),
+            prepare=partial(apply_defaults, self._admin, self._cluster, group, topics),
         )
 
 

@@ -72,7 +72,6 @@ class ShareSession:
     Attributes:
         losses: how often that happened. The broker has given all jobs from before to others.
         lock_seconds: how long a job may take without ``renew``; 0 if it is not known yet.
-        asked: partitions for which the broker has been asked for jobs, and had no problem.
         confirmed: how many jobs the broker has confirmed as done.
     """
 
@@ -82,17 +81,19 @@ class ShareSession:
         group: str,
         member_id: str,
         node: Endpoint,
-        dead_letter_topic: str = "",
+        *,
+        dead_letter_topic: str,
+        read_committed: bool,
     ) -> None:
         self.node = node
         self.losses = 0
         self.confirmed = 0
         self.lock_seconds = 0.0
-        self.asked: frozenset[Place] = frozenset()
         self._cluster = cluster
         self._group = group
         self._member_id = member_id
         self._dead_letter_topic = dead_letter_topic
+        self._isolation_level = int(read_committed)
         self._purpose = f"queue {member_id}"
         self._epoch = _FIRST
         self._places: frozenset[Place] = frozenset()
@@ -175,6 +176,7 @@ class ShareSession:
                 share_acquire_mode=_STRICT,
                 waiting_from=waiting_from,
                 dead_letter_topic=self._dead_letter_topic,
+                isolation_level=self._isolation_level,
                 topics=_topics(f.FetchTopic, f.FetchPartition, f, added, said),
                 forgotten_topics_data=[
                     f.ForgottenTopic(topic_id=topic_id, partitions=[number])
@@ -188,7 +190,6 @@ class ShareSession:
         self.lock_seconds = response.acquisition_lock_timeout_ms / 1000
         jobs: list[Job] = []
         is_stale = False
-        self.asked |= places
         for topic in response.responses:
             for data in topic.partitions:
                 place = topic.topic_id, data.partition_index
@@ -196,7 +197,6 @@ class ShareSession:
                 if data.error_code:
                     _check_moved(place, names, data.error_code)
                     is_stale = True
-                    self.asked -= {place}
                 else:
                     jobs += self._jobs(place, names.get(topic.topic_id, ""), data)
         return jobs, is_stale and not jobs

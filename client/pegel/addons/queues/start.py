@@ -1,118 +1,108 @@
-"""Where a new share group begins, and what its workers say about the jobs that it skips."""
+"""Gives a share group Pegel's defaults: it begins with the oldest job, and skips aborted ones.
+
+Brokers have Kafka's defaults, so a worker changes the settings that nobody has chosen. They also
+hold for the group's other workers, and for topics that come later.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import logging
 import shlex
-from collections.abc import Collection, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from typing import NamedTuple
 
 from pegel.addons.queues.configs import group_config
 from pegel.addons.queues.offsets import set_start_offsets, share_positions
 from pegel.admin.admin import Admin
-from pegel.admin.types import ConfigResourceType, ConfigSource, PartitionLag
+from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST
 from pegel.cluster.network.pool import Endpoint
 from pegel.errors import BrokerError, GroupError, PegelError
-from pegel.runtime.plurals import counted
 from pegel.runtime.timeouts import time_limit
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
 
-# Seconds before each look at a new group. The first of a cluster waits for a topic to be created.
-_LOOKS = (0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0)
-_RESET, _EARLIEST = "share.auto.offset.reset", "earliest"
+_RESET, _ISOLATION = "share.auto.offset.reset", "share.isolation.level"
+_DEFAULTS = {_RESET: "earliest", _ISOLATION: "read_committed"}
+_BROKERS_LETTERS = "errors.deadletterqueue.topic.name"
 # Seconds for each broker to learn of a changed config, and between two questions to it.
 _SPREADS, _ASK_AGAIN = 10.0, 0.02
 
 
-async def begin_with_oldest(
-    admin: Admin, cluster: Cluster, group: str, topics: Sequence[str]
-) -> None:
-    """Let the group begin with the oldest jobs, unless its config says where. Raises PegelError.
+class GroupChoices(NamedTuple):
+    """What the group's settings mean for a worker."""
 
-    The config also holds for topics and partitions that come later. A user who may not change it
-    may still set the offsets, as long as the group has no members.
-    """
+    read_committed: bool
+    brokers_write_letters: bool
+
+
+async def apply_defaults(
+    admin: Admin, cluster: Cluster, group: str, topics: Sequence[str]
+) -> GroupChoices:
+    """Call this before the group is joined. Raises PegelError."""
     partitions = [
         TopicPartition(topic, number)
         for topic in topics
         for number in range(len((await cluster.metadata.topic(topic, needs="read")).partitions))
     ]
+    chosen: dict[str, str | None] = {}
     try:
         entries = await admin.describe_config(ConfigResourceType.GROUP, group)
-        chosen = [
-            e.value for e in entries if e.name == _RESET and e.source is not ConfigSource.DEFAULT
-        ]
-        if not chosen:
-            await admin.alter_config(ConfigResourceType.GROUP, group, {_RESET: _EARLIEST})
+        chosen = {e.name: e.value for e in entries if e.source is not ConfigSource.DEFAULT}
+        if missing := {name: value for name, value in _DEFAULTS.items() if name not in chosen}:
+            await admin.alter_config(ConfigResourceType.GROUP, group, missing)
     except BrokerError as error:
         if error.retriable:
             raise
-        _log.info("%s of share group %r was not changed: %s", _RESET, group, error)
-        await _set_missing_offsets(admin, cluster, group, partitions)
-        return
-    if chosen in ([], [_EARLIEST]):  # another worker may have set it a moment ago
+        _log.info("the settings of share group %r were not changed: %s", group, error)
+        if _RESET not in chosen:
+            await _set_missing_offsets(admin, cluster, group, partitions)
+    else:  # another worker may have set them a moment ago
+        ours = {n: value for n, value in _DEFAULTS.items() if chosen.get(n, value) == value}
         brokers = cluster.metadata.view.brokers.values()
-        await asyncio.gather(*(_until_known(cluster, group, broker) for broker in brokers))
+        await asyncio.gather(*(_until_known(cluster, group, ours, broker) for broker in brokers))
+    return GroupChoices(
+        read_committed=chosen.get(_ISOLATION) != "read_uncommitted",
+        brokers_write_letters=bool(chosen.get(_BROKERS_LETTERS)),
+    )
 
 
-async def _until_known(cluster: Cluster, group: str, broker: Endpoint) -> None:
+async def _until_known(
+    cluster: Cluster, group: str, settings: Mapping[str, str], broker: Endpoint
+) -> None:
     """A leader that is asked for jobs before it knows the config begins at the end, for good."""
     with suppress(PegelError, TimeoutError):  # a broker that is down learns it before it leads
         async with time_limit(_SPREADS):
-            while True:
-                if await group_config(cluster, group, _RESET, _SPREADS, broker) == _EARLIEST:
-                    return
-                await asyncio.sleep(_ASK_AGAIN)
+            for name, value in settings.items():
+                while await group_config(cluster, group, name, _SPREADS, broker) != value:  # noqa: ASYNC110
+                    await asyncio.sleep(_ASK_AGAIN)
 
 
 async def _set_missing_offsets(
     admin: Admin, cluster: Cluster, group: str, partitions: Sequence[TopicPartition]
 ) -> None:
+    """A user who may not change settings may set the offsets, while the group has no members."""
     timeout = cluster.options.request_timeout
     begun = await share_positions(cluster, group, timeout, partitions)
-    if missing := [tp for tp in partitions if tp not in begun]:
-        oldest = await admin.list_offsets(dict.fromkeys(missing, EARLIEST))
-        starts = {tp: found.offset for tp, found in oldest.items()}
-        with suppress(GroupError):  # it has members; if that skips jobs, the worker warns
-            await set_start_offsets(cluster, group, starts, timeout)
-
-
-def describe_skipped(group: str, count: int) -> str:
-    return (
-        f"it has skipped {counted(count, 'job')} written before its first worker started "
-        "(share.auto.offset.reset=latest). With its workers stopped, "
-        f"`pegel groups reset-offsets {shlex.quote(group)} --to-earliest --execute` lets it do all "
-        "jobs, also those that it has done since"
-    )
-
-
-async def warn_of_skipped_jobs(
-    admin: Admin, group: str, partitions: Collection[TopicPartition]
-) -> None:
-    """Wait until the group has begun at the end of these partitions, and log what was there."""
-    for pause in _LOOKS:
-        await asyncio.sleep(pause)
-        try:
-            lags = await admin.group_lag(group)
-        except PegelError as error:
-            _log.info("cannot determine where share group %r started: %s", group, error)
-            continue
-        begun = [lag for lag in lags if (lag.topic, lag.partition) in partitions and lag.committed]
-        if len(begun) == len(partitions):
-            if count := sum(map(_skipped, begun)):
-                _log.warning("share group %r: %s", group, describe_skipped(group, count))
-            return
-
-
-def _skipped(lag: PartitionLag) -> int:
-    """Where brokers do not count them, the first jobs that were done since are included."""
-    if lag.progress is not None and lag.progress.skipped is not None:
-        return lag.progress.skipped
-    if lag.committed is None or lag.start_offset is None:
-        return 0
-    return max(lag.committed.offset - lag.start_offset, 0)
+    missing = [tp for tp in partitions if tp not in begun]
+    if not missing:
+        return
+    oldest = await admin.list_offsets(dict.fromkeys(missing, EARLIEST))
+    try:
+        await set_start_offsets(
+            cluster, group, {tp: at.offset for tp, at in oldest.items()}, timeout
+        )
+    except GroupError:
+        begun = await share_positions(cluster, group, timeout, partitions)
+        # In a partition that was added to one of its topics, a group begins with the first job.
+        new = {tp.topic for tp in missing} - {tp.topic for tp in begun}
+        if new:
+            raise GroupError(
+                f"share group {group!r} would skip the jobs that wait in {min(new)!r}; stop its "
+                "other workers first, or give this user describe-configs on the group and run "
+                f"`pegel groups configs {shlex.quote(group)} --set {_RESET}=earliest`"
+            ) from None

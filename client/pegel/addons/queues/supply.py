@@ -9,21 +9,23 @@ import asyncio
 import logging
 import math
 from collections import deque
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
+from functools import partial
 
-from pegel.addons.queues.configs import begins_at_the_end
 from pegel.addons.queues.dead_letters import DeadLetters
 from pegel.addons.queues.job import Outcome
 from pegel.addons.queues.lock_keeper import AcquiredJob, LockKeeper
 from pegel.addons.queues.member import Place, ShareMember
-from pegel.addons.queues.offsets import share_positions
 from pegel.addons.queues.share_session import Acknowledgement, ShareSession
+from pegel.addons.queues.start import GroupChoices
 from pegel.cluster.cancelled_tasks import on_cancelled
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import ClosingWait, current_ending, ending_as, within_deadline
+from pegel.cluster.list_offsets import find_stable_ends
 from pegel.cluster.patience import Ending
-from pegel.errors import ClosedError, PegelError, in_words
+from pegel.consumer.fetching.open_transactions import REPORT_AFTER, OpenTransactions
+from pegel.errors import ClosedError, PegelError, RequestTimeoutError, in_words
 from pegel.runtime.plurals import counted
 from pegel.runtime.timeouts import end_tasks, time_limit
 from pegel.types import TopicPartition
@@ -33,16 +35,14 @@ _log = logging.getLogger("pegel.consumer")
 # Seconds that all leaders together wait for jobs, and that a member waits for partitions.
 _WAIT = 0.5
 _LOOK = 1.0
-# Seconds to find out where the group is.
-_BEGIN = 5.0
 
 
 class JobSupply:
     """Fetches jobs, and keeps each one locked until it is settled, given up or given back.
 
     Args:
-        find_last_delivery: returns after which delivery a job becomes a dead letter; 0: never.
-        on_new: runs beside the work for partitions in which the group begins at the end.
+        find_last_delivery: returns after which delivery a job becomes a dead letter.
+        prepare: is called before the group is joined.
 
     Attributes:
         fetched: jobs that have come, for the caller to take.
@@ -54,9 +54,9 @@ class JobSupply:
         topics: Sequence[str],
         group: str,
         *,
-        dead_letters: DeadLetters | None,
+        dead_letters: DeadLetters,
         find_last_delivery: Callable[[], Awaitable[int]],
-        on_new: Callable[[Collection[TopicPartition]], Awaitable[None]],
+        prepare: Callable[[], Awaitable[GroupChoices]],
     ) -> None:
         self.fetched: deque[AcquiredJob] = deque()
         self._cluster = cluster
@@ -65,14 +65,14 @@ class JobSupply:
         self._dead_letters = dead_letters
         self._find_last_delivery = find_last_delivery
         self._last_delivery: int | None = None  # not known before the first job
-        self._on_new = on_new
+        self._prepare = prepare
+        self._read_committed = True
         self._keepers: dict[int, LockKeeper] = {}  # by leader
         self._keeping: dict[LockKeeper, asyncio.Task[None]] = {}  # also those of former addresses
         self._fetches: dict[int, asyncio.Task[None]] = {}
         self._asked = -1  # the leader that was asked last
-        self._begun: set[Place] = set()  # where the group was not new
-        self._new: set[TopicPartition] = set()  # where it was
-        self._reports: list[asyncio.Future[None]] = []
+        self._is_idle = True  # no job has come since the last look for open transactions
+        self._watches: list[asyncio.Task[None]] = []
         self._is_closed = False
 
     @property
@@ -84,10 +84,6 @@ class JobSupply:
             return True
         return False
 
-    @property
-    def has_dead_letters(self) -> bool:
-        return self._dead_letters is not None
-
     # -- a job
 
     def is_last_delivery(self, held: AcquiredJob) -> bool:
@@ -95,7 +91,7 @@ class JobSupply:
 
     def why_used_up(self, held: AcquiredJob) -> str:
         """The error of a job that has come only to become a dead letter; "" for other jobs."""
-        if not (self.has_dead_letters and 0 < (self._last_delivery or 0) < held.job.deliveries):
+        if not 0 < (self._last_delivery or 0) < held.job.deliveries:
             return ""
         return (
             f"it was delivered {counted(held.job.deliveries - 1, 'time')} and not done; its last "
@@ -115,6 +111,27 @@ class JobSupply:
                 async with time_limit(_WAIT):
                     await keeper.catch_up()
         return not held.is_lost
+
+    @property
+    def failed_sends(self) -> int:
+        """Read this before a job begins, and pass it to ``wait_for_output`` afterwards."""
+        return self._cluster.outbox.failures
+
+    async def wait_for_output(
+        self, failed_sends: int, *, is_closing: bool = False
+    ) -> Exception | None:
+        """Wait for what a job may have sent with this client; return a failure that nobody saw."""
+        outbox = self._cluster.outbox
+        if not outbox.is_idle:
+            settle = partial(outbox.settle, with_awaited=False)
+            with outbox.hurried():
+                if not is_closing:
+                    await settle()
+                elif not await self._closing_wait(lambda: outbox.delivered, is_stopped=True).until(
+                    settle
+                ):
+                    return RequestTimeoutError("it was not acknowledged when the queue was closed")
+        return outbox.unnoticed_since(failed_sends)
 
     def resume(self, held: AcquiredJob) -> None:
         """Like ``begin``, for a new delivery of a job that is running already."""
@@ -142,9 +159,8 @@ class JobSupply:
         held.keeper.settle(held, Acknowledgement(Outcome.RELEASE, is_waiting=True))
 
     async def write_letter(self, held: AcquiredJob, error: str, attempts: int) -> None:
-        """Write the job's dead letter, if there is a topic for them. Raises PegelError."""
-        if self._dead_letters is not None:
-            await self._dead_letters.write(held.job, error, attempts)
+        """Write the job's dead letter. Raises PegelError."""
+        await self._dead_letters.write(held.job, error, attempts)
 
     async def give_up(self, held: AcquiredJob, error: str, attempts: int) -> None:
         """Write the job's dead letter, and then reject the job.
@@ -174,7 +190,7 @@ class JobSupply:
             PegelError: the group or a topic cannot be used.
         """
         if self._last_delivery is None:
-            self._last_delivery = await self._find_last_delivery()
+            await self._set_up()
         if self._is_closed:
             return
         self._member.start()
@@ -182,7 +198,6 @@ class JobSupply:
             raise self._member.failure
         self._member.changed.clear()
         places = await self._by_leader()
-        await self._begin_group(places)
         wait = min(within, _WAIT)
         idle = sorted(places.keys() - self._fetches.keys())
         if idle and not self._is_closed:
@@ -199,41 +214,27 @@ class JobSupply:
                     await self._member.changed.wait()
         self._check_fetches()
 
-    async def _begin_group(self, places: Mapping[int, frozenset[Place]]) -> None:
-        """If the group is new, ask all leaders for a job at once.
+    async def _set_up(self) -> None:
+        last_delivery = await self._find_last_delivery()
+        choices, letters = await self._prepare(), self._dead_letters
+        letters.are_left_to_brokers = letters.is_default and choices.brokers_write_letters
+        self._last_delivery, self._read_committed = last_delivery, choices.read_committed
+        if choices.read_committed and not self._is_closed:
+            self._watches.append(asyncio.create_task(self._watch_transactions(), name="watch jobs"))
 
-        It begins where a partition ends when its leader is first asked, and has read that the group
-        is new. What is written while this worker is busy with a job of another leader would be
-        skipped.
-        """
-        names = self._cluster.metadata.view.names_by_id
-        unknown = {
-            TopicPartition(names[place[0]], place[1]): (node_id, place)
-            for node_id, mine in places.items()
-            if node_id not in self._fetches
-            for place in mine - self._begun - self._keepers[node_id].session.asked
-        }
-        if not unknown:
-            return
-        group = self._member.group
-        begun = set(unknown)
-        try:
-            found = await share_positions(self._cluster, group, _BEGIN, unknown)
-            if len(found) < len(unknown) and await begins_at_the_end(self._cluster, group, _BEGIN):
-                begun = set(found)
-        except PegelError as error:
-            _log.info("cannot determine whether share group %r is new: %s", group, error)
-        if self._is_closed:
-            return
-        self._begun |= {place for tp, (_, place) in unknown.items() if tp in begun}
-        new = {node_id for tp, (node_id, _) in unknown.items() if tp not in begun}
-        if unreported := unknown.keys() - begun - self._new:
-            self._new |= unreported
-            self._reports.append(asyncio.ensure_future(self._on_new(unreported)))
-        for node_id in sorted(new):
-            self._ask(node_id, places[node_id], most=1, wait=_WAIT / 2)
-        if new:
-            await asyncio.wait([self._fetches[node_id] for node_id in new], timeout=_WAIT)
+    async def _watch_transactions(self) -> None:
+        """While no jobs come, find out whether an open transaction holds them back."""
+        cluster, transactions = self._cluster, OpenTransactions(self._cluster.clock)
+        while True:
+            self._is_idle = True
+            await asyncio.sleep(REPORT_AFTER)
+            names = cluster.metadata.view.names_by_id
+            mine = [TopicPartition(names[t], n) for t, n in self._member.places if t in names]
+            if self._is_idle and mine:
+                with suppress(PegelError):  # fetching reports the cluster's troubles
+                    ends, held = await find_stable_ends(cluster, mine, REPORT_AFTER)
+                    now = asyncio.get_running_loop().time()
+                    transactions.on_held_up([(tp, ends[tp]) for tp in held], now)
 
     def _ask(self, node_id: int, places: frozenset[Place], *, most: int, wait: float) -> None:
         keeper = self._keepers[node_id]
@@ -245,6 +246,7 @@ class JobSupply:
             # Requests follow each other, and a job may be waiting for the next one.
             seconds = 0.0 if keeper.is_behind else wait
             for job in await keeper.session.fetch(places, names, most, seconds, waiting_from):
+                self._is_idle = False
                 self.fetched.append(keeper.add(job, is_waiting=job.deliveries >= waiting_from))
 
         self._fetches[node_id] = asyncio.create_task(take(), name="fetch jobs")
@@ -263,7 +265,7 @@ class JobSupply:
         view = self._cluster.metadata.view
         # Not only when the first job has failed: that there is no topic for dead letters.
         needed = dict.fromkeys(self._topics, "read")
-        if self._dead_letters is not None:
+        if not self._dead_letters.is_default:
             needed[self._dead_letters.topic] = "write"
         for topic, operation in needed.items():
             if topic not in view.topics:
@@ -278,9 +280,14 @@ class JobSupply:
             known = self._keepers.get(leader.node_id)
             if known is None or known.session.node != leader:
                 member = self._member
-                letters = "" if self._dead_letters is None else self._dead_letters.topic
+                letters = self._dead_letters
                 session = ShareSession(
-                    self._cluster, member.group, member.member_id, leader, letters
+                    self._cluster,
+                    member.group,
+                    member.member_id,
+                    leader,
+                    dead_letter_topic="" if letters.are_left_to_brokers else letters.topic,
+                    read_committed=self._read_committed,
                 )
                 self._keepers[leader.node_id] = keeper = LockKeeper(session)
                 self._keeping[keeper] = asyncio.create_task(keeper.run(), name="keep jobs locked")
@@ -302,18 +309,11 @@ class JobSupply:
         """
         self._is_closed = True
         expected = self._confirmed() + self._unconfirmed()
-        wait = ClosingWait(
-            current_ending(),
-            self.timeout,
-            progress=self._confirmed,
-            is_counted_on=lambda: not is_stopped,
-            describe=lambda: f"the brokers of group {self._member.group!r}",
-        )
+        wait = self._closing_wait(self._confirmed, is_stopped=is_stopped)
         try:
-            if self._dead_letters is not None:
-                # The job of a letter that is still on its way stays in the queue.
-                with suppress(PegelError), ending_as(Ending()):
-                    await self._dead_letters.close(min(_LOOK, wait.left()))
+            # The job of a letter that is still on its way stays in the queue.
+            with suppress(PegelError), ending_as(Ending()):
+                await self._dead_letters.close(min(_LOOK, wait.left()))
         finally:
             try:
                 await self._leave(wait)
@@ -323,11 +323,20 @@ class JobSupply:
                     _log.warning("%s", self.not_confirmed(missing))
         return missing
 
+    def _closing_wait(self, progress: Callable[[], int], *, is_stopped: bool) -> ClosingWait:
+        return ClosingWait(
+            current_ending(),
+            self.timeout,
+            progress=progress,
+            is_counted_on=lambda: not is_stopped,
+            describe=lambda: f"the brokers of group {self._member.group!r}",
+        )
+
     def fall_silent(self) -> None:
         """Stop all requests: if closing was cut short, the locks and the membership then expire."""
         self._is_closed = True
         self._member.fall_silent()
-        for task in (*self._reports, *self._keeping.values(), *self._fetches.values()):
+        for task in (*self._watches, *self._keeping.values(), *self._fetches.values()):
             task.cancel()
 
     def not_confirmed(self, count: int) -> PegelError:
@@ -373,7 +382,7 @@ class JobSupply:
         """
         for keeper in self._keeping:
             keeper.stop()
-        await end_tasks(self._reports)
+        await end_tasks(self._watches)
         tasks = [*self._keeping.values(), *self._fetches.values()]
         if tasks:
             timeout = None if self._unconfirmed() else 4 * _WAIT

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
 from types import TracebackType
 
+from pegel.addons.queues.iterators import BY_HAND, JobIterator
 from pegel.addons.queues.job import Job
-from pegel.addons.queues.loop import JobIterator, Loop
 from pegel.addons.queues.queue import Queue as AsyncQueue
 from pegel.sync.portal import Portal
 
@@ -43,9 +42,9 @@ class Queue:
         Raises:
             PegelError: the group or a topic cannot be used.
         """
-        return self._next_job(Loop())
+        return self._next_job(BY_HAND)
 
-    def _next_job(self, loop: Loop) -> Job:
+    def _next_job(self, loop: object) -> Job:
         async def release(job: Job) -> None:
             job.release()
 
@@ -65,12 +64,11 @@ class Queue:
     def close(self) -> None:
         """Report the current job's outcome, release prefetched jobs, and leave the group.
 
-        While an exception is being handled, as in a ``finally`` block, the current job does not
-        count as done.
+        The current job is released too, unless it has been accepted or rejected.
 
         Raises:
             PegelError: the brokers did not confirm the last jobs, which may be delivered again.
                 While an exception is being handled, or after a cancellation, that is only logged.
         """
         if not self._portal.foreign:
-            self._portal.call_closing(self._inner._close_after(sys.exception()))
+            self._portal.call_closing(self._inner.close())

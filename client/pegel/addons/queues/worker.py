@@ -20,7 +20,7 @@ from typing import Any, Protocol
 
 from pegel.addons.queues.calls.caller import Caller, Failure
 from pegel.addons.queues.calls.loggers import enable_own_loggers
-from pegel.addons.queues.dead_letters import ERROR_MAX
+from pegel.addons.queues.dead_letters import ERROR_MAX, describe_failed_send
 from pegel.addons.queues.job import Outcome
 from pegel.addons.queues.ledger import Ledger, Stage, Step, Work
 from pegel.addons.queues.lock_keeper import AcquiredJob
@@ -65,10 +65,7 @@ class StopEvent(Protocol):
 
 
 class Worker:
-    """Runs a function for each job of a queue, with retries.
-
-    ``prepare`` is called before the group is joined.
-    """
+    """Runs a function for each job of a queue, with retries."""
 
     def __init__(
         self,
@@ -76,14 +73,12 @@ class Worker:
         caller: Caller,
         options: WorkOptions,
         *,
-        prepare: Callable[[], Awaitable[None]],
         stop: StopEvent | None,
         random: Random,
     ) -> None:
         self._supply = supply
         self._caller = caller
         self._options = options
-        self._prepare = prepare
         self._stop = stop
         self._ledger: Ledger[AcquiredJob] = Ledger(options, random)
         self._now = asyncio.get_running_loop().time
@@ -197,7 +192,6 @@ class Worker:
     async def _dispatch(self) -> None:
         await self._caller.start()
         enable_own_loggers()
-        await self._insist(self._prepare)
         while not self._is_stopped():
             self._take_fetched()
             if self._ledger.is_full:
@@ -300,7 +294,10 @@ class Worker:
             return
         # The handler gets a copy: it may change the job, and may run on after its timeout.
         job = replace(work.held.job, deliveries=work.held.job.deliveries + work.failures)
+        failed_sends = self._supply.failed_sends
         failure = await self._caller.attempt(job)
+        if failure is None and (error := await self._supply.wait_for_output(failed_sends)):
+            failure = Failure(describe_failed_send(error), error)
         if failure is not None and failure.overdue is not None:
             self._watch_overdue(work, failure.overdue)
         if self._is_aborted:  # the function may have caught its cancellation, and returned

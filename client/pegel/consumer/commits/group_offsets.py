@@ -2,9 +2,10 @@
 
 Every offset that a consumer takes from its group or gives to it passes through ``GroupOffsets``:
 
-* A partition starts at its committed offset. Without one, ``StartPoints`` chooses the start, which
-  is committed so that the partition's next owner does not choose a later one.
+* A partition starts at its committed offset. Without one, ``offset_reset`` chooses the start. An
+  end is committed, so that the partition's next owner does not choose a later one.
 * Only the program's own commits can include a record that the program has not processed.
+* An automatic commit waits for the output that the client had accepted before (``OutputGate``).
 * What a transaction will commit is not committed outside it.
 * Nothing is committed for a revoked partition, because its new owner may have committed more.
 * An offset of a deleted topic is not committed for a new topic of the same name.
@@ -22,9 +23,10 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.ending import ClosingWait, current_ending
 from pegel.cluster.list_offsets import EARLIEST, LATEST
+from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
-from pegel.consumer.commits.beginning import decode, without_notes
 from pegel.consumer.commits.commit_hold import CommitHold
+from pegel.consumer.commits.latest import Ends
 from pegel.consumer.commits.offsets import (
     AutoCommit,
     by_hand,
@@ -32,26 +34,31 @@ from pegel.consumer.commits.offsets import (
     not_deleted,
     not_in_time,
 )
-from pegel.consumer.commits.starts import StartPoints
+from pegel.consumer.commits.output_gate import OutputGate
 from pegel.consumer.commits.topic_ids import SendCommit, TopicIds, commit_unless_deleted, is_deleted
 from pegel.consumer.fetching.fetcher import Fetcher
-from pegel.consumer.fetching.positions import warn_of_deleted
 from pegel.consumer.reading.progress import Progress, RewindPoint
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
-from pegel.errors import NoOffsetError, PegelError
+from pegel.errors import NoOffsetError, PegelError, RequestTimeoutError
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.caller import has_failed, has_finished
 from pegel.runtime.limited_log import LimitedLog, some
+from pegel.runtime.timeouts import time_limit
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
+
+_OUTPUT_IS_LATE = (
+    "the last records are not committed and will be read again, because the client's producers "
+    "have not delivered what was sent before"
+)
 
 
 class GroupOffsets:
     """The committed offsets of the partitions that one consumer reads.
 
     Args:
-        starts: for ``offset_reset="latest"``; ``None``: look up each partition's start when needed.
+        ends: for ``offset_reset="latest"``.
         transaction_wait: see ``CommitHold``.
     """
 
@@ -65,25 +72,23 @@ class GroupOffsets:
         subscription: Subscription,
         progress: Progress,
         fetcher: Fetcher,
-        starts: StartPoints | None,
+        ends: Ends | None,
         transaction_wait: Callable[[], float],
     ) -> None:
         self._coordinator, self._send = coordinator, send
         self._cluster, self._options, self._subscription = cluster, options, subscription
-        self._progress, self._fetcher, self._starts = progress, fetcher, starts
+        self._progress, self._fetcher, self._ends = progress, fetcher, ends
         self._log = LimitedLog(_log, cluster.clock)
         is_automatic = options.commit == "batch"
         self._auto = AutoCommit(self._start_commit, fetcher.fail) if is_automatic else None
+        self.gate = OutputGate(cluster, coordinator.name, self._commit_soon)
         self._hold = CommitHold(
-            transaction_wait, self._commit_soon, lambda: has_failed(progress.caller)
+            transaction_wait, self.gate.add, lambda: has_failed(progress.caller)
         )
         self._uses_transactions = False
         self._is_closing = False
         # With commit="manual", starts wait here until the program gives the group a position.
         self._unsaved_starts: dict[TopicPartition, CommittedOffset] = {}
-        # The starts that this consumer has chosen, until it processes or commits records there.
-        self._own_starts: dict[TopicPartition, int] = {}
-        self._defers_starts = False
         # Partitions that were revoked at some time; with the committed offset at their return.
         self._given_up: dict[TopicPartition, RewindPoint | None] = {}
         # Partitions of which the program may still have offsets that belong to a deleted topic.
@@ -93,7 +98,7 @@ class GroupOffsets:
     async def committed(
         self, partitions: Sequence[TopicPartition], timeout: float
     ) -> dict[TopicPartition, CommittedOffset]:
-        return without_notes(await fetch_offsets(self._coordinator, partitions, timeout=timeout))
+        return await fetch_offsets(self._coordinator, partitions, timeout=timeout)
 
     async def _all_committed(self, timeout: float) -> dict[TopicPartition, CommittedOffset]:
         return await fetch_offsets(self._coordinator, None, timeout=timeout, require_stable=False)
@@ -101,14 +106,14 @@ class GroupOffsets:
     # -- where reading starts
 
     async def before_joining(self, timeout: float) -> None:
-        """Find out when the group began. Raises a retriable PegelError.
+        """Find out which partitions the group has read before. Raises a retriable PegelError.
 
         After joining, the starts that the other first members commit would make it look old.
         """
-        if self._starts is None:
+        if self._ends is None or self._options.commit == "none":
             return
         try:
-            self._starts.on_earlier_offsets(await self._all_committed(timeout))
+            self._ends.on_earlier_offsets(await self._all_committed(timeout))
         except PegelError as error:
             if error.retriable:  # otherwise joining fails too, and its error says more
                 raise
@@ -139,20 +144,18 @@ class GroupOffsets:
             if (committed := found.get(tp)) is not None:
                 _log.debug("%s: reading from the committed offset %d", tp, committed.offset)
                 state.seek(committed.offset, committed.leader_epoch)
-                self._renew_note(tp, committed)
                 if tp in self._given_up:
                     self._given_up[tp] = RewindPoint(state, state.generation, committed.offset)
             elif self._options.offset_reset == "none":
                 self._fetcher.stop(state, _no_offset(self._coordinator.name, tp))
-            elif self._starts is not None and (time := self._starts.start_time(tp)) is not None:
-                state.request_reset(time)
             elif (start := self._choose_start(tp)) in {EARLIEST, LATEST}:
                 state.request_reset(start)
             else:
                 self._save_start(tp, start)
                 chosen.append((state, start))
         if chosen:
-            self._log_starts({state.topic_partition: start for state, start in chosen})
+            listed = some(f"{state.topic_partition} at {start}" for state, start in chosen)
+            _log.info("group %r has no offsets yet; starting %s", self._coordinator.name, listed)
             try:
                 await self.flush_or_warn(timeout)  # the first record may crash the program
             finally:
@@ -160,62 +163,10 @@ class GroupOffsets:
                     if state.needs_start:
                         state.seek(start)
 
-    def _log_starts(self, ends: Mapping[TopicPartition, int]) -> None:
-        assert self._starts is not None
-        group, listed = self._coordinator.name, some(f"{tp} at {end}" for tp, end in ends.items())
-        if self._starts.is_new_group or not any(ends.values()):
-            _log.info("group %r has no offsets yet; starting %s", group, listed)
-        else:
-            _log.warning(
-                'group %r has offsets only for other partitions, so offset_reset="latest" starts '
-                "%s; to read the earlier records, use `pegel groups reset-offsets`",
-                group,
-                listed,
-            )
-
-    def _renew_note(self, tp: TopicPartition, committed: CommittedOffset) -> None:
-        """Commit an offset again if its note is missing or outdated, even without records."""
-        if self._starts is None or self._defers_starts:
-            return
-        is_programs = committed.metadata and decode(committed.metadata) is None
-        if not is_programs and committed.metadata != self._starts.note(tp.topic):
-            self._commit_soon(tp, committed._replace(metadata=""))
-
-    def _with_notes(
-        self, offsets: Mapping[TopicPartition, CommittedOffset]
-    ) -> Mapping[TopicPartition, CommittedOffset]:
-        """Record the group's beginning wherever the program has no metadata of its own."""
-        if self._starts is None:
-            return offsets
-        notes = {topic: self._starts.note(topic) for topic in {tp.topic for tp in offsets}}
-        return {tp: o._replace(metadata=o.metadata or notes[tp.topic]) for tp, o in offsets.items()}
-
     def _choose_start(self, tp: TopicPartition) -> int:
-        if self._starts is not None:
-            return self._starts.start(tp)
-        return EARLIEST if self._options.offset_reset == "earliest" else LATEST
-
-    def defer_starts(self) -> None:
-        """Save no start before ``on_reading``: the program may only be looking at the group."""
-        self._defers_starts = True
-
-    def on_reading(self) -> None:
-        """The program asks for records."""
-        if self._defers_starts:
-            self._defers_starts = False
-            for tp, offset in list(self._own_starts.items()):
-                if tp in self._subscription.states:
-                    self._save_start(tp, offset)
-
-    def on_seek(self, tp: TopicPartition, offset: int) -> None:
-        """A seek back replaces a start, which would otherwise hide the records in between."""
-        if offset < self._own_starts.get(tp, 0):
-            self._save_start(tp, offset)
+        return EARLIEST if self._ends is None else self._ends.start(tp)
 
     def _save_start(self, tp: TopicPartition, offset: int) -> None:
-        self._own_starts[tp] = offset
-        if self._defers_starts:
-            return
         if self._auto is not None:
             self._auto.finished(tp, CommittedOffset(offset))
         elif self._options.commit == "manual":
@@ -233,11 +184,8 @@ class GroupOffsets:
         """A look-up has found the start of a partition without a committed offset."""
         # With "earliest", the next owner starts no later anyway, unless a broker that takes commits
         # only by name has stored an offset of a deleted topic.
-        if self._starts is None and tp not in self._recreated:
-            return
-        self._save_start(tp, offset)
-        if offset and self._choose_start(tp) == EARLIEST:
-            warn_of_deleted(tp, 0, offset)
+        if self._ends is not None or tp in self._recreated:
+            self._save_start(tp, offset)
 
     # -- automatic commits
 
@@ -248,7 +196,6 @@ class GroupOffsets:
 
     def on_processed(self, tp: TopicPartition, position: CommittedOffset) -> None:
         """The program has processed everything before ``position``."""
-        self._own_starts.pop(tp, None)
         if self._auto is not None and not self._uses_transactions:
             self._hold.add(tp, position)
 
@@ -261,10 +208,10 @@ class GroupOffsets:
         tp, position = state.topic_partition, CommittedOffset(state.position, state.position_epoch)
         if before == UNKNOWN:
             self._on_started(tp, state.position)
-        elif self._progress.pass_over(state, before):
-            self._commit_soon(tp, position)
-        else:
+        elif not self._progress.pass_over(state, before):
             self.on_processed(tp, position)
+        elif self._auto is not None:
+            self.gate.add(tp, position)
 
     def _commit_soon(self, tp: TopicPartition, position: CommittedOffset) -> None:
         if self._auto is not None:
@@ -285,7 +232,7 @@ class GroupOffsets:
         metadata = self._cluster.metadata
         owned = {
             tp: offset
-            for tp, offset in self._with_notes(offsets).items()
+            for tp, offset in offsets.items()
             if tp not in revoked and not is_deleted(metadata.view, ids, tp.topic)
         }
         await commit_unless_deleted(metadata, self._send, owned, timeout, ids)
@@ -375,15 +322,22 @@ class GroupOffsets:
         async with by_hand(self._auto, offsets, timeout) as left:
             await self._send_with_starts({}, left, ids)
             self._forget_waiting(offsets)
-            noted = self._with_notes(offsets)
-            await commit_unless_deleted(self._cluster.metadata, send, noted, left, ids)
+            await commit_unless_deleted(self._cluster.metadata, send, offsets, left, ids)
 
     # -- giving partitions up
 
     async def flush(self, timeout: float) -> None:
         """Wait for the automatic commits. Raises PegelError."""
-        if self._auto is not None:
-            await self._auto.flush(timeout)
+        if self._auto is None:
+            return
+        try:  # only briefly: a slow producer must not cost a member its place in the group
+            async with time_limit(
+                min(timeout / 2, SHORT_WAIT, self._options.max_poll_interval / 4)
+            ):
+                await self.gate.drain()
+        except TimeoutError:
+            self._log.warning("group %r: %s", self._coordinator.name, _OUTPUT_IS_LATE)
+        await self._auto.flush(timeout)
 
     async def deliver_commits(self, *, is_stopped: bool) -> None:
         """On closing: wait for the automatic commits for as long as that helps.
@@ -399,13 +353,26 @@ class GroupOffsets:
         if failure is not None and failure is self._fetcher.error:  # No read has reported it.
             raise failure
         what = f"the last commit of group {self._coordinator.name!r}"
+        has_output = True
         wait = ClosingWait(
             current_ending(),
             self._cluster.options.request_timeout,
-            progress=lambda: auto.commits,
+            progress=lambda: (auto.commits, self._cluster.outbox.delivered * has_output),
             is_counted_on=lambda: not (is_stopped or auto.is_overdue),
-            describe=lambda: f"{what}: its coordinator does not respond",
+            describe=lambda: (
+                f"{what}: "
+                + (
+                    "earlier sends are not acknowledged"
+                    if has_output
+                    else "its coordinator does not respond"
+                )
+            ),
         )
+        is_drained = await wait.until(self.gate.drain)
+        has_output = False
+        await self.gate.close()
+        if not is_drained:
+            raise RequestTimeoutError(f"group {self._coordinator.name!r}: {_OUTPUT_IS_LATE}")
         if not await wait.until(auto.deliver):
             await auto.close()
             auto.forget(self._subscription.states)
@@ -459,7 +426,7 @@ class GroupOffsets:
     def _forget_waiting(self, partitions: Iterable[TopicPartition]) -> None:
         for tp in partitions:
             self._hold.forget(tp)
-            self._own_starts.pop(tp, None)
+            self.gate.forget([tp])
             self._unsaved_starts.pop(tp, None)
 
     def on_closing(self) -> None:
@@ -475,8 +442,11 @@ class GroupOffsets:
 
     async def close(self) -> None:
         self._hold.discard()
-        if self._auto is not None:
-            await self._auto.close()
+        try:
+            await self.gate.close()
+        finally:
+            if self._auto is not None:
+                await self._auto.close()
 
 
 # Creates the ``GroupOffsets`` of a consumer, given its coordinator and its way to commit.

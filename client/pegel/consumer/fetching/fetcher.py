@@ -19,6 +19,7 @@ from pegel.config import ConsumerOptions
 from pegel.consumer.fetching.completed_fetch import CompletedFetch
 from pegel.consumer.fetching.deletions import TopicDeletions
 from pegel.consumer.fetching.fetch_session import FetchSession, PartitionRequest
+from pegel.consumer.fetching.open_transactions import OpenTransactions
 from pegel.consumer.fetching.positions import Positions
 from pegel.consumer.fetching.prefetched import Prefetched
 from pegel.consumer.subscription import PartitionState, Subscription
@@ -131,6 +132,7 @@ class Fetcher:
             cluster, subscription, options, wake=self.wake, stop=self.stop, moved=moved
         )
         self.deletions = TopicDeletions(cluster.metadata, subscription)
+        self.open_transactions = OpenTransactions(cluster.clock)
         self.ready = Prefetched()
         self.buffered_bytes = 0
         self.error: BaseException | None = None
@@ -594,6 +596,8 @@ class Fetcher:
                 self.wake()
             elif node.future is not None or node.connecting is not None:
                 self._cluster.doubt(silent)
+        if self._options.isolation_level == 1:
+            self.open_transactions.check(self._subscription.states.values(), now)
         self._watch = self._loop.call_later(_WATCH_INTERVAL, self._on_watch)
 
     def _set_timer(self, when: float) -> None:

@@ -33,12 +33,10 @@ class StandaloneGroup:
         self._cluster, self._fetcher, self._keep = cluster, fetcher, keep
         self._coordinator = Coordinator(cluster, group, needs="read")
         self.offsets = new_offsets(self._coordinator, self.send_commit)
-        self.offsets.defer_starts()
         self._look_ups: dict[asyncio.Task[None], None] = {}
         self._is_closing = False
 
-    def came_back(self) -> None:
-        self.offsets.on_reading()
+    def came_back(self) -> None: ...
 
     def went_away(self, *, busy: bool) -> None: ...
 

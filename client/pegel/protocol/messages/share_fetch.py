@@ -62,7 +62,11 @@ class ForgottenTopic(Struct):
 
 
 class ShareFetchRequest(Message):
-    """``waiting_from``: from this delivery on, records wait until they are renewed; 0: none do."""
+    """``waiting_from``: from this delivery on, records wait until they are renewed; 0: none do.
+
+    ``isolation_level``: 1 asks for committed records, for a member that may not change its group's
+    settings; 0 withdraws that.
+    """
 
     group_id: str | None = string("0+", None, nullable="0+", names="group")
     member_id: str | None = string("0+", nullable="0+")
@@ -78,6 +82,7 @@ class ShareFetchRequest(Message):
     forgotten_topics_data: list[ForgottenTopic] = array(ForgottenTopic, "0+")
     waiting_from: int = int16("1+", tag=FIRST_OWN_TAG)
     dead_letter_topic: str = string("1+", tag=FIRST_OWN_TAG + 1)
+    isolation_level: int = int8("1+", -1, tag=FIRST_OWN_TAG + 2)
 
 
 class LeaderIdAndEpoch(Struct):

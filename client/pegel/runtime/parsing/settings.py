@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from pegel.runtime.parsing.sizes import parse_size
 from pegel.runtime.parsing.times import parse_duration
 
@@ -11,6 +13,9 @@ _SHORT_RETENTION_MS = 3_600_000
 _RETENTION = {"retention.ms", "log.retention.ms"}
 # Unit at the end of a name → seconds.
 _TIMES = {"ms": 0.001, "seconds": 1, "minutes": 60, "hours": 3600}
+_BARE_NUMBER = re.compile(r"[-+\d.,_ eE]+")
+# Not with three zeros, which may be thousands.
+_WHOLE = re.compile(r"([-+]?[0-9]{1,19})\.0{0,2}")
 
 
 def without_unit(key: str, value: str) -> int | None:
@@ -21,6 +26,9 @@ def without_unit(key: str, value: str) -> int | None:
     unit = key.rpartition(".")[2]
     if value.strip().lstrip("+-").isdigit():
         return None
+    if _BARE_NUMBER.fullmatch(value.strip()):  # it is in the setting's own unit, not in seconds
+        whole = _WHOLE.fullmatch(value.strip())
+        return int(whole[1]) if whole and (unit == "bytes" or unit in _TIMES) else None
     try:
         if unit == "bytes":
             return parse_size(value)

@@ -12,6 +12,7 @@ from os import PathLike
 from pathlib import Path
 from typing import Any, TypeVar
 
+from pegel.producer.checks import unchanged_timestamps
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import span
@@ -409,7 +410,7 @@ class Kafka(ClientSettings, Faults):
                     keys=columns.keys,
                     partition=partition,
                     headers=columns.headers,
-                    timestamps=times or None,
+                    timestamps=unchanged_timestamps(times) or None,
                 )
             )
 

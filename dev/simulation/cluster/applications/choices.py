@@ -45,10 +45,10 @@ def draw_group(r: Random) -> GroupChoices:
     kind = r.choices(list(LOOPS), (5, 2, 2, 1))[0]
     is_alone = kind == "standalone"
     options: dict[str, Any] = {"commit": "manual"} if kind == "manual" else {}
-    if r.random() < 0.2:
-        options["offset_reset"] = "earliest"
-    if r.random() < 0.3:
-        options["isolation"] = "read_committed"
+    if r.random() >= 0.2:
+        options["offset_reset"] = "latest"
+    if r.random() >= 0.3:
+        options["isolation"] = "read_uncommitted"
     if r.random() < 0.2:
         options["partition_fetch_bytes"] = 4096
     if r.random() < 0.4:

@@ -43,7 +43,7 @@ class Orders:
         await client.admin.alter_config(ConfigResourceType.TOPIC, "__consumer_offsets", config)
         for partition in range(self.partitions):
             await self.write(partition, 3)
-        if "offset_reset" not in group.options:
+        if group.options.get("offset_reset") == "latest":
             self.too_old, self.owed = set(self.owed), {}
         async with client.consumer(ORDERS, group=GROUP, **group.options) as founder:
             await self.write(0, 2)

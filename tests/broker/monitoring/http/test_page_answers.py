@@ -152,6 +152,22 @@ async def test_partitions_without_a_committed_offset_are_counted_and_reset_too()
         assert (await get(node, "groups"))["groups"][0]["lag"] == 0
 
 
+async def test_only_committed_records_are_shown_and_found() -> None:
+    async with running_node(pages=True) as node, _client(node) as client:
+        await node.create("t")
+        async with client.producer(transactional_id="shop") as producer:
+            await producer.begin_transaction()
+            await producer.send("t", b"aborted order")
+            await client.send("t", b"plain order")
+            page = await get(node, "records", topic="t")
+            assert (_places(page), page["held_back"]) == ([], [0])
+            await producer.abort_transaction()
+        while (page := await get(node, "records", topic="t"))["held_back"]:
+            pass  # the marker is on its way
+        assert _places(page) == [(0, 1)]
+        assert _places(await get(node, "records", topic="t", text="order")) == [(0, 1)]
+
+
 async def test_a_record_is_produced_and_shown_as_typed() -> None:
     markup = "<script>alert(1)</script>"
     async with running_node(pages=True) as node:
@@ -261,7 +277,7 @@ async def test_changes_have_a_preview() -> None:
             ["records are deleted after", None, "2000 s"],
         ]
         refused = await post(node, "alter_topic", topic="t", name="retention.ms", value="2d")
-        assert refused["error"] == "retention.ms takes no unit: write 172800000"
+        assert refused["error"] == "retention.ms takes a plain whole number: write 172800000"
         assert (await change("alter_broker", broker=1, name="log.retention.ms", value="9")) == [
             ["log.retention.ms", None, "9"],
             ["records are deleted after", None, "0.009 s"],

@@ -29,8 +29,6 @@ async def test_a_worker_takes_one_job_at_a_time(monkeypatch: pytest.MonkeyPatch)
         async with asyncio.timeout(60), client.queue("t", group="g") as queue:
             for done in range(3):
                 job = await anext(queue)
-                # The group is new, and begins in all partitions before there is work.
-                assert shares.begun == {0, 1, 2}
                 await shares.hears(job.partition, 0, RENEW, RENEW)
                 assert len(shares.given) == done + 1
 
@@ -86,7 +84,7 @@ async def test_a_job_that_is_done_is_told_while_the_next_takes_long(
         cluster.add_topic("t")
         async with asyncio.timeout(60), client.queue("t", group="g", prefetch=3) as queue:
             await anext(queue)
-            await anext(queue)
+            (await anext(queue)).accept()
             await shares.hears(0, 0, ACCEPT)
             await shares.hears(0, 2, RENEW)
         assert shares.told[0, 1][-1] == ACCEPT
@@ -109,6 +107,7 @@ async def test_jobs_that_a_broker_gives_to_others_are_not_done(
             shares.given.clear()
             job = await anext(queue)
             assert (job.offset, job.deliveries) == (0, 2)
+            job.accept()
         assert shares.told[0, 0].count(ACCEPT) == 1
 
 
@@ -190,27 +189,21 @@ async def test_a_job_fails_before_the_brokers_give_it_up(
 
         assert await fail(attempts=None) == REJECT
         assert not caplog.messages
-        assert await fail(attempts=3) == REJECT
-        assert "attempts=3 is lowered to 2" in caplog.messages[-1]
-        command = "`pegel groups configs g --set share.delivery.count.limit="
-        assert caplog.messages[-1].endswith(f"{command}4`, then restart the workers")
-        assert await fail(attempts=12) == REJECT
-        assert f"{command}10`, then restart the workers. Brokers allow" in caplog.messages[-1]
-        cluster.configs["g"]["share.delivery.count.limit"] = "10"
-        assert await fail(attempts=12) == RELEASE
-        assert command not in caplog.messages[-1]
+        with pytest.raises(ValueError, match=r"at most 2, not 3.*delivery\.count\.limit=4`$"):
+            await fail(attempts=3)
+        with pytest.raises(ValueError, match=r"limit=10`\. Brokers allow no limit above"):
+            await fail(attempts=12)
         cluster.script(ApiKey.DESCRIBE_CONFIGS, ErrorCode.GROUP_AUTHORIZATION_FAILED)
         assert await fail(attempts=5) == RELEASE
         assert "attempts=5 may be too high" in caplog.messages[-1]
         assert "describe-configs --group g" in caplog.messages[-1]
-        with pytest.warns(UserWarning, match="attempts is ignored without dead_letters"):
-            client.queue("t", group="g", attempts=3)
 
 
 @pytest.mark.parametrize(
     ("topics", "dead_letters", "says"),
     [
-        (["jobs", "more"], "more", "dead_letters='more' is a topic of the queue itself"),
+        (["jobs", "more"], "more", "'more' is a topic of the queue itself"),
+        (["dlq.g"], None, "'dlq.g' is a topic of the queue itself"),
         (["jobs", "^jo"], None, r"the names of topics, not a pattern: '\^jo'"),
         (["jobs"], "^jo", "not a pattern"),
     ],

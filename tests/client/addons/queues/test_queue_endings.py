@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import gc
 import inspect
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, closing, suppress
 from itertools import islice
 from typing import Any
@@ -34,52 +34,56 @@ def fail(_job: pegel.Job) -> None:
     raise ZeroDivisionError
 
 
-def passed_on(jobs: Iterable[pegel.Job]) -> Iterator[pegel.Job]:
-    yield from jobs
+@ends_with(ACCEPT)
+def comes_back(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue:
+        for _ in islice(queue, 2):
+            pass
 
 
 @ends_with(ACCEPT)
+def accepts_and_breaks(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue:
+        for job in queue:
+            job.accept()
+            break
+
+
+@ends_with(ACCEPT)
+def takes_the_next_by_hand(client: pegel.Client) -> None:
+    with client.queue("t", group="g") as queue:
+        next(queue)
+        next(queue)
+
+
+@ends_with(RELEASE)
 def breaks(client: pegel.Client) -> None:
     with client.queue("t", group="g") as queue:
         for _ in enumerate(queue):
             break
 
 
-@ends_with(ACCEPT)
+@ends_with(RELEASE)
 def returns_without_a_block(client: pegel.Client) -> int | None:
     for job in client.queue("t", group="g"):
         return job.offset
     return None
 
 
-@ends_with(ACCEPT)
+@ends_with(RELEASE)
 def takes_a_slice(client: pegel.Client) -> None:
     with client.queue("t", group="g") as queue:
         for _ in islice(queue, 1):
             pass
 
 
-@ends_with(ACCEPT)
-def takes_a_slice_with_zip(client: pegel.Client) -> None:
-    with client.queue("t", group="g") as queue:
-        for _ in zip(range(1), queue, strict=False):
-            pass
-
-
-@ends_with(ACCEPT)
-def takes_a_slice_behind_yield_from(client: pegel.Client) -> None:
-    with client.queue("t", group="g") as queue:
-        for _ in passed_on(islice(queue, 1)):
-            pass
-
-
-@ends_with(ACCEPT)
+@ends_with(RELEASE)
 def takes_a_slice_as_a_list(client: pegel.Client) -> None:
     with client.queue("t", group="g") as queue:
         list(islice(queue, 1))
 
 
-@ends_with(ACCEPT)
+@ends_with(RELEASE)
 def takes_one_by_hand(client: pegel.Client) -> None:
     with closing(client.queue("t", group="g")) as queue:
         next(iter(queue))
@@ -123,23 +127,9 @@ def fails_behind_a_generator(client: pegel.Client) -> None:
 
 
 @ends_with(RELEASE)
-def fails_behind_yield_from(client: pegel.Client) -> None:
-    with client.queue("t", group="g") as queue, suppress(ZeroDivisionError):
-        for job in passed_on(queue):
-            fail(job)
-
-
-@ends_with(RELEASE)
 def fails_in_map(client: pegel.Client) -> None:
     with client.queue("t", group="g") as queue, suppress(ZeroDivisionError):
         for _ in map(fail, queue):
-            pass
-
-
-@ends_with(RELEASE)
-def fails_in_a_slice_of_map(client: pegel.Client) -> None:
-    with client.queue("t", group="g") as queue, suppress(ZeroDivisionError):
-        for _ in islice(map(fail, queue), 1):
             pass
 
 
@@ -191,7 +181,7 @@ def rejects_after_the_loop(client: pegel.Client) -> None:
             job.reject()
 
 
-@ends_with(ACCEPT)
+@ends_with(RELEASE)
 async def breaks_in_a_task(client: pegel.AsyncClient) -> None:
     async with client.queue("t", group="g") as queue:
         async for _ in queue:
@@ -268,7 +258,7 @@ async def test_a_forgotten_queue_gives_its_job_back_and_says_so(
         await anext(client.queue("t", group="g"))
         gc.collect(1)
         await shares.hears(0, 0, RELEASE)
-    assert "t-0@0 does not count as done: the queue was not closed" in caplog.text
+    assert "t-0@0 is released: the loop ended before it asked for the next job" in caplog.text
 
 
 async def test_a_release_that_comes_too_late_says_so(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import random
 
 import pytest
 
@@ -29,6 +28,7 @@ async def test_only_the_job_that_kills_its_workers_is_a_dead_letter(attempts: in
                     if job.value == b"poison":
                         crash(real.client)
                     if job.value in {b"poison", b"last"}:
+                        job.accept()
                         break
                 if job.value == b"poison":
                     with pytest.raises(pegel.PegelError, match="did not confirm"):
@@ -39,19 +39,14 @@ async def test_only_the_job_that_kills_its_workers_is_a_dead_letter(attempts: in
     assert (begun.count(b"poison"), begun.count(b"behind")) == (attempts, 1)
 
 
-async def test_large_jobs_get_their_dead_letters(caplog: pytest.LogCaptureFixture) -> None:
-    """A copy if it fits when it is compressed; otherwise, where the job is."""
-    text, noise = b"two apples, " * 1_000, random.Random(0).randbytes(3_000)
-
+async def test_a_large_job_gets_its_dead_letter_if_that_fits_when_it_is_compressed() -> None:
+    text = b"two apples, " * 1_000
     async with real_queue() as real:
         await real.client.admin.alter_config("topic", "failed", {"max.message.bytes": 2_000})
-        await real.write(text, noise)
+        await real.write(text)
         async with real.client.queue("jobs", group="g", dead_letters="failed") as queue:
-            for _ in range(2):
-                (await anext(queue)).reject()
-        letters = [(value, headers["pegel.origin"]) for value, headers in await real.letters()]
-        assert letters == [(text, b"jobs-0@0"), (None, b"jobs-0@1")]
-    assert "jobs-0@1 is too large for 'failed'" in caplog.text
+            (await anext(queue)).reject()
+        assert [value for value, _ in await real.letters()] == [text]
 
 
 async def test_a_job_stays_for_as_long_as_its_dead_letter_is_refused() -> None:
@@ -67,18 +62,20 @@ async def test_a_job_stays_for_as_long_as_its_dead_letter_is_refused() -> None:
         assert await real.left() == 1
 
 
-async def test_skipped_jobs_are_reported(caplog: pytest.LogCaptureFixture) -> None:
-    said = "it has skipped 2 jobs written before its first worker started"
+async def test_jobs_that_a_group_at_the_end_has_skipped_are_explained() -> None:
     async with real_queue() as real:
         admin = real.client.admin
+        await admin.alter_config("group", "g", {"share.auto.offset.reset": "latest"})
         await real.client.send_many("jobs", [b"early", b"early"])
         async with real.client.queue("jobs", group="g") as queue:
             first = asyncio.ensure_future(anext(queue))
-            while said not in caplog.text:
+            while not any(lag.committed for lag in await admin.group_lag("g")):
                 await asyncio.sleep(0.01)
             await real.client.send("jobs", b"late")
-            assert (await first).value == b"late"
+            job = await first
+            assert job.value == b"late"
+            job.accept()
             group = await admin.describe_group("g")
         how, skipped = explain_share_group(group, await admin.group_lag("g"))
         assert how.text.endswith("no jobs are left")
-        assert skipped.text.startswith(said)
+        assert skipped.text.startswith("it has skipped 2 jobs written before its first worker")

@@ -398,6 +398,7 @@ async def test_a_worker_that_is_stopped_finishes_its_jobs_and_gives_back_the_oth
             async with real.client.queue("jobs", group="g") as queue:
                 job = await anext(queue)
                 assert (job.value, job.deliveries) == (b"3", 1)
+                job.accept()
             go_on.set()
         assert await real.left() == 0
     assert begun == [b"1", b"2"]
@@ -453,14 +454,16 @@ async def test_a_job_that_runs_beside_one_that_kills_workers_is_no_dead_letter()
         assert ((await errors_of(real)).keys(), await real.left()) == ({b"poison"}, 0)
 
 
-async def test_a_group_that_is_meant_to_begin_at_the_end_does(
-    caplog: pytest.LogCaptureFixture,
-) -> None:
+async def test_a_group_that_is_meant_to_begin_at_the_end_does() -> None:
+    done: list[bytes | None] = []
     async with real_queue() as real:
         await real.client.admin.alter_config("group", "g", {"share.auto.offset.reset": "latest"})
         await real.client.send("jobs", b"early")
-        async with working(real, lambda _job: None):
-            await until(lambda: "it has skipped 1 job" in caplog.text)
+        async with working(real, lambda job: done.append(job.value)):
+            while not done:
+                await real.client.send("jobs", b"late")
+                await asyncio.sleep(0.05)
+    assert b"early" not in done
 
 
 @pytest.mark.parametrize("seed", quick_first(range(5), quick=2))

@@ -128,12 +128,15 @@ def test_a_line_for_each_fault_and_the_cause_first(tmp_path: Path) -> None:
 
 
 EARLY_JOBS = """
-import pegel
+from confluent_kafka import ShareConsumer
 
 def test_early(kafka):
     kafka.write("orders", b"1", b"2")
-    with pegel.Client(**kafka.pegel()) as client, client.queue("orders", group="billing") as queue:
-        assert next(queue).value == b"1"
+    consumer = ShareConsumer(kafka.confluent_kafka("billing"))
+    consumer.subscribe(["orders"])
+    while not consumer.poll(0.2):
+        pass
+    consumer.close()
 """
 
 

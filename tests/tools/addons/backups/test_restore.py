@@ -223,7 +223,7 @@ async def test_a_share_group_continues(tmp_path: Path) -> None:
         async with client.queue("jobs", group="workers") as queue:
             async for job in queue:
                 if job.value == b"2":
-                    break
+                    queue.stop()
         done = await back_up(client, tmp_path)
         assert done.moment.share_groups == {"workers": (GroupOffset("jobs", 0, 3, ""),)}
     async with new_cluster() as client:

@@ -20,7 +20,7 @@ async def test_jobs_and_the_start_offsets_of_a_share_group() -> None:
         async with client.queue("jobs", group="workers") as queue:
             (await anext(queue)).reject()
             for _ in range(2):
-                await anext(queue)
+                (await anext(queue)).accept()
             told = await answers()["groups"].answer(client, Arguments({}))
             assert told["groups"] == [
                 {

@@ -26,7 +26,7 @@ async def test_a_share_group_is_treated_like_the_others() -> None:
         await client.send_many("jobs", [b"%d" % i for i in range(10)])
         async with client.queue("jobs", group="workers") as queue:
             for _ in range(3):
-                await anext(queue)
+                (await anext(queue)).accept()
             (lag,) = await client.admin.group_lag("workers")
             assert lag.progress is not None
             assert (lag.records, lag.progress.in_progress) == (8, 1)

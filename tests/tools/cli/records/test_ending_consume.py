@@ -40,7 +40,10 @@ def test_a_signal_commits_and_leaves_the_group(kafka, number):
 @pytest.mark.ci
 def test_a_run_that_gets_no_partition_while_records_wait_fails(kafka):
     kafka.topic("t", partitions=1).write(b"first")
-    with pegel.Client(kafka.bootstrap) as client, client.consumer("t", group="g") as other:
+    with (
+        pegel.Client(kafka.bootstrap) as client,
+        client.consumer("t", group="g", offset_reset="latest") as other,
+    ):
         other.wait_for_assignment(60)
         wait_until(lambda: client.admin.group_offsets("g"), "the member has committed its start")
         assert _run(kafka, *CONSUME, "--exit-at-end") == ("", 0)

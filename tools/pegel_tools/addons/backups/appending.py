@@ -14,6 +14,7 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.stored_batches import read_batch
 from pegel.errors import PegelError, RequestTimeoutError, UnsupportedVersionError, broker_error
+from pegel.producer.checks import unchanged_timestamps
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.restore_records import (
@@ -288,7 +289,8 @@ class NewOffsets:
         """Whether the last record of the log is the first of ``ours``."""
         if await self._start() == end:
             return True  # retention has deleted it
-        async with self._client.consumer(partitions=[self._tp]) as consumer:
+        consumer = self._client.consumer(partitions=[self._tp], isolation="read_uncommitted")
+        async with consumer:
             consumer.seek(self._tp, end - 1)
             found = await consumer.next_batch(timeout=self._timeout)
         wanted = ours.timestamps[0], ours.keys[0], ours.values[0]
@@ -311,7 +313,7 @@ class NewOffsets:
                         keys=missing.keys,
                         partition=tp.partition,
                         headers=missing.headers,
-                        timestamps=missing.timestamps,
+                        timestamps=unchanged_timestamps(missing.timestamps),
                     )
                 await told(portion[-1].header.next_offset, _size(portion) if len(missing) else 0)
         finally:

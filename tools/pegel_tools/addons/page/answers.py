@@ -13,7 +13,7 @@ from typing import NamedTuple
 from pegel.addons.schemas.reader import Schemas
 from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
-from pegel.cluster.list_offsets import EARLIEST, LATEST
+from pegel.cluster.list_offsets import EARLIEST, find_stable_ends
 from pegel.errors import GroupNotFoundError, PegelError
 from pegel.metrics.access import Access
 from pegel.metrics.http_types import Page
@@ -115,9 +115,11 @@ async def _records(schemas: Schemas | None, client: AsyncClient, given: Argument
     if not chosen:
         raise ArgumentError("the partition has no leader, so nothing can be read")
     partitions = [TopicPartition(topic, p) for p in chosen]
-    starts, ends = await asyncio.gather(
-        _offsets(client, partitions, EARLIEST), _offsets(client, partitions, LATEST)
+    starts, (stable, held) = await asyncio.gather(
+        _offsets(client, partitions, EARLIEST),
+        find_stable_ends(client._cluster, partitions, TIMEOUT),
     )
+    ends = {tp.partition: end for tp, end in stable.items()}
     if starts == ends:
         await ask_to_read(client, partitions[0])
     at = given.text("at", "newest")
@@ -161,6 +163,7 @@ async def _records(schemas: Schemas | None, client: AsyncClient, given: Argument
         "scanned": found.scanned,
         "at_end": found.at_end,
         "left": found.left,
+        "held_back": [tp.partition for tp in held],
     }
 
 

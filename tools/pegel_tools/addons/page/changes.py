@@ -28,7 +28,7 @@ def _set(name: str, before: str | None, value: str) -> list[Line]:
     """The lines for a config. Raises ArgumentError if the value has a unit."""
     number = without_unit(name, value)
     if number is not None:
-        raise ArgumentError(f"{name} takes no unit: write {number}")
+        raise ArgumentError(f"{name} takes a plain whole number: write {number}")
     kept = short_retention(name, value)
     lines: list[Line] = [(name, before, value)]
     return lines if kept is None else [*lines, ("records are deleted after", None, span(kept))]

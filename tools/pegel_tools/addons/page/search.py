@@ -116,7 +116,7 @@ class _Matches:
             self._sift,
             self._search_batches,
             timeout=_TIMEOUT,
-            committed=False,
+            committed=True,
         )
         if gone:
             raise TopicNotFoundError(f"topic {topic!r} has been deleted")

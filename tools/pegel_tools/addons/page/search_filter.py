@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
+from pegel.consumer.fetching.aborted import AbortedTransactions
 from pegel.errors import CorruptResponseError
 from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import BatchHeader, RecordColumns, check_batch
@@ -70,11 +71,11 @@ class SearchFilter:
     def sift(
         self,
         records: Buffer,
-        _aborted: Sequence[AbortedTransaction] | None,
+        aborted: Sequence[AbortedTransaction] | None,
         position: int,
         end: int,
     ) -> ScanResult:
-        """Look through the batches of a response, from one offset up to another.
+        """Look through the committed batches of a response, from one offset up to another.
 
         Stops early after ``_AT_ONCE`` bytes.
 
@@ -83,6 +84,7 @@ class SearchFilter:
             CorruptResponseError: the records of a batch cannot be read.
         """
         scanned, found, room = 0, [], _AT_ONCE
+        transactions = AbortedTransactions(aborted)
         for at, header in iter_stored(records):
             if header.next_offset <= position:
                 continue
@@ -95,6 +97,8 @@ class SearchFilter:
                 check_batch(records, at, header)
                 last = min(header.next_offset, end)
                 if header.is_control:
+                    transactions.on_control(records, at, header)
+                if header.is_control or transactions.cover(header):
                     position = last
                     continue
                 section = _read(records_section, records, at, header)

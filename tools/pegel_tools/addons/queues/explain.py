@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterable, Mapping, Sequence
 
-from pegel.addons.queues.start import describe_skipped
 from pegel.admin.types import (
     GroupActivity,
     GroupDescription,
@@ -74,7 +74,7 @@ def explain_share_group(
     elif rejected:
         found.append(Finding(_given_up_by_workers(lags, rejected), is_problem=False))
     if skipped:
-        found.append(Finding(describe_skipped(group.group, skipped), is_problem=False))
+        found.append(Finding(_describe_skipped(group.group, skipped), is_problem=False))
     return found
 
 
@@ -352,3 +352,12 @@ def _failures(tp: TopicPartition, progress: ShareProgress) -> Iterable[str]:
             f"share.delivery.count.limit allows, and never accepted; {look}: "
             f"{show_record(tp, progress.last_given_up)}{why}"
         )
+
+
+def _describe_skipped(group: str, count: int) -> str:
+    return (
+        f"it has skipped {counted(count, 'job')} written before its first worker started "
+        "(share.auto.offset.reset=latest). With its workers stopped, "
+        f"`pegel groups reset-offsets {shlex.quote(group)} --to-earliest --execute` lets it do all "
+        "jobs, also those that it has done since"
+    )

@@ -130,7 +130,11 @@ def _set_up_logging(level: str) -> None:
     metavar="SECONDS",
     help="An attempt that takes longer has failed.  [default: no limit]",
 )
-@click.option("--dead-letters", metavar="TOPIC", help="Where to write jobs that are given up.")
+@click.option(
+    "--dead-letters",
+    metavar="TOPIC",
+    help="An existing topic for jobs that are given up. [default: dlq.GROUP, created if needed]",
+)
 @click.option(
     "--prefetch",
     type=_COUNT,

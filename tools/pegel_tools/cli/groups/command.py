@@ -272,6 +272,9 @@ async def delete(names: tuple[str, ...], bootstrap: str, timeout: float, as_json
     help="Restore the offsets in this CSV file, as `pegel groups export-offsets` writes it.",
 )
 @click.option("--from-group", metavar="GROUP", help="Copy the offsets of this group.")
+@click.option(
+    "--new-group", is_flag=True, help="Create the group although one with a similar name exists."
+)
 @preview_options("Change the offsets. Without this, only show them.", default=None)
 @json_option()
 async def reset_offsets(
@@ -287,6 +290,7 @@ async def reset_offsets(
     only: tuple[int, ...],
     from_file: BinaryIO | None,
     from_group: str | None,
+    new_group: bool,
     execute: bool | None,
     as_json: bool,
 ) -> None:
@@ -321,6 +325,8 @@ async def reset_offsets(
     saved = None if from_file is None else offsets_in(from_file, name)
     async with connect(bootstrap, timeout) as client:
         before = await client.admin.group_offsets(name, timeout=timeout)
+        if not (before or new_group or from_group):
+            await offset_reset.refuse_mistyped(client, name, timeout)
         if from_group is not None:
             saved = await offsets_to_copy(client.admin, from_group, name, timeout)
         partitions = await offset_reset.choose_partitions(

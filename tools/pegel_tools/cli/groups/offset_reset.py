@@ -47,6 +47,19 @@ async def choose_partitions(
     return [tp for tp in chosen if tp in saved]
 
 
+async def refuse_mistyped(client: AsyncClient, name: str, timeout: float) -> None:
+    """End the command if the group does not exist, but one with nearly the same name does."""
+    from difflib import get_close_matches
+
+    names = [group.group for group in await client.admin.list_groups(timeout=timeout)]
+    by_lower_case = {other.lower(): other for other in names}
+    if name not in names and (near := get_close_matches(name.lower(), by_lower_case, 1, 0.8)):
+        fail(
+            f"there is no group {name!r}; did you mean {by_lower_case[near[0]]!r}? To create "
+            f"{name!r} with these offsets, add --new-group"
+        )
+
+
 def check_shift(uncommitted: Sequence[TopicPartition], shift: int) -> None:
     """Without a commit, a shift counts from the end; a forward one would skip every record."""
     if not uncommitted:

@@ -6,21 +6,22 @@ import asyncio
 import json
 import math
 import shlex
-import sys
 import time
 from base64 import b64encode
 from collections.abc import Awaitable, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
 
 import click
 
 from pegel.runtime.plurals import counted
+from pegel.runtime.timeouts import time_limit
 from pegel.runtime.untrusted_text import visible_json
 from pegel_tools.addons.schemas.decoding import add_decoder_option
-from pegel_tools.cli.records.consume_limits import Limits
+from pegel_tools.cli.records.consume_limits import Limits, written_ends
 from pegel_tools.cli.records.last_records import find_last_records
-from pegel_tools.cli.records.piped_records import PipedRecords
+from pegel_tools.cli.records.piped_records import LOOK_EVERY, PipedRecords
 from pegel_tools.cli.records.record_format import RecordFormat
 from pegel_tools.cli.shared.options import (
     arguments_checked,
@@ -48,6 +49,8 @@ if TYPE_CHECKING:
 _END_POLL = 0.1
 # Seconds for leaving the group after a signal and the last commit; a container gets ten in all.
 _LEAVE_TIMEOUT = 1.5
+# Seconds for the reader of a pipe to take the last records after a signal.
+_READER_AFTER_SIGNAL = 1.0
 # How long a broker may delay the response for a partition without records, when one is needed.
 _END_FETCH_WAIT = 0.02
 # After this many seconds without a record, check whether any can arrive at all.
@@ -91,7 +94,8 @@ def _parse_offset(text: str) -> int:
 @click.option(
     "--from-beginning",
     is_flag=True,
-    help="Start at the first record, not at the end; with --group, only where it has no offset.",
+    help="Start at the oldest record. That is the default with --group (where the group has no "
+    "offset), --exit-at-end and --until.",
 )
 @click.option(
     "-o",
@@ -104,8 +108,7 @@ def _parse_offset(text: str) -> int:
 @time_option("--since", text="Start at this time.", past=False)
 @time_option(
     "--until",
-    text="Stop each partition before its first record of this time or later. Without another "
-    "start, this implies --from-beginning; with --group, only if the time has passed.",
+    text="Stop each partition before its first record of this time or later.",
     past=False,
 )
 @click.option("-n", "--max-records", type=click.IntRange(min=1), help="Stop after this many.")
@@ -117,7 +120,11 @@ def _parse_offset(text: str) -> int:
     "than --max-records.",
 )
 @click.option("--rack", default="", help="Read from a replica in this rack, if any (client.rack).")
-@click.option("--committed", is_flag=True, help="Read only committed records (read_committed).")
+@click.option(
+    "--committed/--uncommitted",
+    default=True,
+    help="--uncommitted also prints the records of aborted and open transactions.",
+)
 @click.option("--with-keys", is_flag=True, help="Print the key and a tab before each value.")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document per record.")
 @click.option(
@@ -152,15 +159,15 @@ def consume(
 ) -> None:
     """Print the records of TOPICS as lines, until Ctrl-C or SIGTERM.
 
-    Reading starts at the end, unless an option says otherwise. A pattern also reads the topics that
-    are created later.
+    By default, only new records are printed. A new group, and a command that stops at the end,
+    start at the oldest record. A pattern also reads the topics that are created later.
 
     \b
     pegel consume orders
-    pegel consume orders --from-beginning --exit-at-end | wc -l
+    pegel consume orders --exit-at-end | wc -l
     pegel consume orders --partition 0 --offset 1000 --max-records 10 --json
     pegel consume orders --since 10m --with-keys
-    pegel consume orders --group billing --from-beginning
+    pegel consume orders --group billing
     pegel consume orders refunds --since 2h --until 1h -f '%t %k: %s\\n'
     pegel consume orders --from-beginning -n 100 --idle-timeout 5s
     pegel consume photos -p 0 --offset 7 -n 1 -f %s > cat.jpg
@@ -173,10 +180,7 @@ def consume(
     if layout is not None and (as_json or with_keys):
         raise click.UsageError("--format says what to print: leave out --json and --with-keys")
     style: Style = layout or ("json" if as_json else "keys" if with_keys else "values")
-    has_start = from_beginning or (group, offset, since) != (None, None, None)
-    if until is not None and offset is None and since is None:
-        # A new group that started at the end would print nothing, and commit that end.
-        from_beginning = from_beginning or group is None or until <= time.time() * 1000
+    from_beginning = from_beginning or group is not None or exit_at_end or until is not None
     look_again = None
     if any(map(is_pattern, topics)):
         look_again = min(_LOOK_AGAIN_MAX, max(_END_POLL, (idle_timeout or math.inf) / 4))
@@ -200,10 +204,9 @@ def consume(
             async with consumer:
                 if exit_at_end or until is not None:
                     await expand_patterns(client, topics, timeout)
-                if group is not None and exit_at_end and not from_beginning:
-                    await _warn_if_new(client, group, timeout)
                 await _seek(consumer, offset, since)
-                output = PipedRecords()
+                output = PipedRecords(has_group=consumer.has_group)
+                client._cluster.outbox.add(output)
                 printing = _print(
                     consumer,
                     _Silence(client, topics, group, timeout),
@@ -218,7 +221,7 @@ def consume(
     # Ctrl-C is the normal way to end this command.
     run(work(), interrupt_code=0)
     is_short = idle_timeout is not None and max_records is not None and limits.left > 0
-    if not has_start and until is None and (is_short or (exit_at_end and sys.stderr.isatty())):
+    if is_short and not from_beginning and offset is None and since is None:
         echo("pegel: reading started at the end; --from-beginning prints all records", err=True)
     if is_short and max_records is not None:
         fail(f"only {max_records - limits.left} of {counted(max_records, 'record')} came")
@@ -254,29 +257,18 @@ async def _seek(consumer: Consumer, offset: int | None, timestamp: int | None) -
         await consumer.seek_to_time(timestamp)
     if offset is None:
         return
-    starts, ends = await consumer.beginning_offsets(), await consumer.end_offsets()
-    wanted = {tp: offset if offset >= 0 else end + offset for tp, end in ends.items()}
+    starts = await consumer.beginning_offsets()
     if offset >= 0:
+        ends = await written_ends(consumer)
+        wanted = dict.fromkeys(ends, offset)
         _check_range(offset, starts, ends)
     else:
+        ends = await consumer.end_offsets()
+        wanted = {tp: end + offset for tp, end in ends.items()}
         with suppress(PegelError):  # printing gets as far as it can, and then meets the same error
             wanted = await find_last_records(consumer, -offset, starts, ends)
     for tp, end in ends.items():
         consumer.seek(tp, min(max(starts[tp], wanted[tp]), end))
-
-
-async def _warn_if_new(client: AsyncClient, group: str, timeout: float) -> None:
-    """Say that a group without offsets is about to skip everything."""
-    from pegel.errors import PegelError
-
-    with suppress(PegelError):  # the consumer meets the same error, and reports it
-        if await client.admin.group_offsets(group, timeout=min(timeout, _SILENCE)):
-            return
-        echo(
-            f"pegel: group {group} has no offsets, so it starts at the end and skips all earlier "
-            "records; to read them, give a new group --from-beginning",
-            err=True,
-        )
 
 
 def _check_range(
@@ -450,7 +442,9 @@ async def _print(
             except asyncio.CancelledError:
                 consumer.seek(tp, batch.offsets[0])
                 raise
-            output.write(tp, batch.offsets[0], format_batch(batch, count, style, said))
+            output.write(
+                tp, batch.offsets[:count], partial(format_batch, batch, style=style, said=said)
+            )
         if count < len(batch):  # so that a group resumes there
             consumer.seek(tp, batch.offsets[count])
     if limits.left:
@@ -462,17 +456,17 @@ async def _commit_after(
     printing: Awaitable[bool], consumer: Consumer, output: PipedRecords
 ) -> None:
     """Print until the end or an interrupt, and commit what the output's reader has got."""
-    is_complete = is_normal_end = False
+    is_normal_end = False
     try:
         with suppress(asyncio.CancelledError):
-            is_complete = await printing
+            await _wait_for_reader(consumer, output, is_exact=await printing)
             is_normal_end = True
-        if consumer.has_group and not is_complete:
-            await output.finish()
+        if not is_normal_end:
+            with suppress(TimeoutError):
+                async with time_limit(_READER_AFTER_SIGNAL):
+                    await output.settle(with_awaited=True)
     except BrokenPipeError:
-        if consumer.has_group and (unread := output.in_doubt()):
-            for tp, offset in unread.items():
-                consumer.seek(tp, offset)
+        if consumer.has_group and _go_back(consumer, output):
             await _commit_printed(consumer, is_normal_end=False)
             echo(
                 "pegel: the output was closed, so the group will read the last records again; "
@@ -480,7 +474,37 @@ async def _commit_after(
                 err=True,
             )
         raise
+    _go_back(consumer, output)
     await _commit_printed(consumer, is_normal_end=is_normal_end)
+
+
+async def _wait_for_reader(consumer: Consumer, output: PipedRecords, *, is_exact: bool) -> None:
+    """Stay in the group until the pipe is empty. Raises BrokenPipeError.
+
+    Args:
+        is_exact: the user has asked for this many records, so the reader may leave after the last.
+    """
+    tell_at = time.monotonic() + _SILENCE
+    while not output.is_idle:
+        if time.monotonic() > tell_at:
+            tell_at = math.inf
+            echo("pegel: waiting until the last records are read, to commit them", err=True)
+        if assigned := consumer.assignment:
+            consumer.pause(*assigned)
+        if (batch := await consumer.next_batch(timeout=LOOK_EVERY)) is not None:
+            consumer.seek(batch_partition(batch), batch.offsets[0])  # of a new partition
+        if is_exact:
+            output.check(reader_stays=0.0)
+        else:
+            output.check()
+
+
+def _go_back(consumer: Consumer, output: PipedRecords) -> bool:
+    """Seek to the first records that the reader has not got; return whether there are any."""
+    unread = output.undelivered()
+    for tp, offset in unread.items():
+        consumer.seek(tp, offset)
+    return bool(unread)
 
 
 async def _commit_printed(consumer: Consumer, *, is_normal_end: bool) -> None:
@@ -524,7 +548,10 @@ def format_batch(
     values: Sequence[bytes | None] = batch.values[:count]
     keys: Sequence[bytes | None] = () if style == "values" else batch.keys[:count]
     if said is not None:
-        keys, values = _instead(batch.keys[:count], said.keys), _instead(values, said.values)
+        keys, values = (
+            _instead(batch.keys[:count], said.keys[:count]),
+            _instead(values, said.values[:count]),
+        )
     if isinstance(style, RecordFormat):
         return style.apply(batch, keys, values)
     plain = [b"" if v is None else v for v in values]

@@ -13,6 +13,14 @@ if TYPE_CHECKING:
 _NO_END = 2**63 - 1  # Offsets have 64 bits, also where sys.maxsize has 32.
 
 
+async def written_ends(consumer: Consumer) -> dict[TopicPartition, int]:
+    """Return the ends of the assigned partitions, with the records of open transactions."""
+    from pegel.cluster.list_offsets import LATEST, find_offsets
+
+    cluster, times = consumer._cluster, dict.fromkeys(consumer.assignment, LATEST)
+    return await find_offsets(cluster, times, timeout=cluster.options.request_timeout)
+
+
 class Limits:
     """A number of records, the current end, a time (in milliseconds), and seconds of idleness."""
 
@@ -31,6 +39,7 @@ class Limits:
         self._ends: dict[TopicPartition, int] = {}
         self._finished: set[TopicPartition] = set()  # these have reached ``until``
         self._idle_since: float | None = None
+        self._held_since: dict[tuple[TopicPartition, int], float] = {}
 
     def take(self, consumer: Consumer, tp: TopicPartition, batch: ConsumerBatch) -> int:
         """Return how many of the batch's first records are wanted."""
@@ -51,9 +60,25 @@ class Limits:
         if not self.left:
             return True
         is_over = self._until is not None and time.time() * 1000 >= self._until
-        if (self._at_end or is_over) and await self._has_read(consumer, self._ends):
-            return True
+        if self._at_end or is_over:
+            if await self._has_read(consumer, self._ends):
+                return True
+            self._check_transactions(consumer)
         return await self._is_idle(consumer)
+
+    def _check_transactions(self, consumer: Consumer) -> None:
+        """Raise PegelError if only transactions that stay open keep the reader from the end."""
+        now = time.monotonic()
+        unread = [
+            tp
+            for tp in consumer.assignment
+            if tp not in self._finished and not consumer.reached({tp: self._ends.get(tp, 0)})
+        ]
+        held = _held_up(consumer, unread)
+        self._held_since = {place: self._held_since.get(place, now) for place in held}
+        is_stuck = bool(held) and len(held) == len(unread)
+        if is_stuck and now - max(self._held_since.values()) > self._timeout:
+            raise _not_the_end(*held[0])
 
     async def _is_idle(self, consumer: Consumer) -> bool:
         """Silence counts only if the brokers confirm that nothing is left. Raises PegelError."""
@@ -69,6 +94,8 @@ class Limits:
         if await self._has_read(consumer, {}):
             return True
         if overdue > self._timeout:
+            if held := _held_up(consumer, consumer.assignment):
+                raise _not_the_end(*held[0])
             raise RequestTimeoutError("there are unread records, but none arrive")
         return False
 
@@ -76,10 +103,28 @@ class Limits:
         """Whether all partitions were read up to ``ends``; missing ones get their current end."""
         assigned = [tp for tp in consumer.assignment if tp not in self._finished]
         if any(tp not in ends for tp in assigned):
-            found = await consumer.end_offsets()
+            found = await written_ends(consumer)
             for tp in assigned:
                 ends.setdefault(tp, found.get(tp, 0))
                 await consumer.position(tp)
         # Only a fetch reveals a missing authorization to read; looking up the end offset does not.
         was_answered = all(consumer.lag(tp) is not None for tp in assigned)
         return was_answered and consumer.reached({tp: ends[tp] for tp in assigned})
+
+
+def _held_up(
+    consumer: Consumer, partitions: list[TopicPartition]
+) -> list[tuple[TopicPartition, int]]:
+    """Return the offsets at which the consumer waits for an open transaction."""
+    states = [consumer._subscription.states[tp] for tp in partitions]
+    return [(s.topic_partition, s.last_stable_offset) for s in states if s.is_held_up]
+
+
+def _not_the_end(tp: TopicPartition, offset: int) -> Exception:
+    from pegel.consumer.fetching.open_transactions import describe_hold_up
+    from pegel.errors import PegelError
+
+    return PegelError(
+        f"the end was not reached: {describe_hold_up(tp, offset)}. A longer --timeout waits for "
+        "that, and --uncommitted prints all records"
+    )

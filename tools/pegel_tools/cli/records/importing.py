@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from pegel.errors import BrokerError, DeliveryTimeoutError, PegelError, RecordTooLargeError
 from pegel.producer.batch import failed_parts
-from pegel.producer.lines import ONE_PER_LINE, Columns, Split, WrongLineError, begins_indented_json
+from pegel.producer.checks import unchanged_timestamps
+from pegel.producer.lines import Columns, Split, WrongLineError
 from pegel.runtime.plurals import counted, joined, span
 from pegel_tools.cli.records.input_lines import InputLines
 from pegel_tools.cli.shared.options import arguments_checked
@@ -147,7 +148,6 @@ class Import:
             PegelError: a line is not a valid record, or was not written.
         """
         wrong: PegelError | None = None
-        only = b""
         while wrong is None:
             try:
                 chunk = await lines.next()
@@ -157,26 +157,12 @@ class Import:
             if not chunk:
                 self._is_all_sent = True
                 break
-            only = chunk[0] if lines.count == 1 and not lines.is_whole else b""
             wrong = await self._write_chunk(chunk, lines.count - len(chunk))
-            is_first = lines.count == len(chunk) and not lines.is_whole
-            if wrong is None and is_first and begins_indented_json(chunk[0]):
-                echo(
-                    "pegel: the input looks like indented JSON, but each of its lines becomes a "
-                    f"record; {ONE_PER_LINE}",
-                    err=True,
-                )
             while self._unchecked and (
                 self._unchecked[0].delivery.done or len(self._unchecked) > _UNCHECKED_CALLS
             ):
                 await self._check()
             self._show_progress()
-        if b"\r" in only:
-            echo(
-                "pegel: the input is a single line, and thus one record; if carriage returns were "
-                "meant to end lines, as on old Macs, convert them with: tr '\\r' '\\n'",
-                err=True,
-            )
         while self._unchecked:
             await self._check()
             self._show_progress()
@@ -260,7 +246,7 @@ class Import:
                 partition=partition,
                 timestamps=None
                 if timestamps is None
-                else [now if t is None else t for t in timestamps],
+                else unchanged_timestamps(now if t is None else t for t in timestamps),
             )
         self._unchecked.append(_Sent(delivery, through, last, longest, columns, numbers))
 

@@ -6,6 +6,13 @@ import asyncio
 import os
 import threading
 
+from pegel.producer.lines import ONE_PER_LINE, begins_indented_json
+from pegel.runtime.parsing.line_files import (
+    binary_format_of,
+    compression_of,
+    is_end_mark,
+    without_marks,
+)
 from pegel.runtime.untrusted_text import Utf8Stream
 
 # The encoding for data that is not text.
@@ -30,7 +37,8 @@ class InputLines:
         # The pieces received so far of an incomplete line.
         self._rest: list[bytes] = []
         self._rest_size = 0
-        self._stopped = False
+        self._stopped = self._has_begun = False
+        self._is_text = encoding != BYTES and not whole
         self.count = 0  # lines returned by ``next``
         threading.Thread(target=self._read, name="stdin", daemon=True).start()
 
@@ -71,6 +79,9 @@ class InputLines:
             self._room.release()
             if not chunk:
                 self._chunks.put_nowait(b"")
+            if self._is_text and not self._has_begun:
+                _refuse_binary(chunk)
+            self._has_begun = True
             data = self._as_utf8(chunk)
             first, *lines = [data] if self.is_whole else data.split(b"\n")
             self._rest.append(first)
@@ -87,10 +98,22 @@ class InputLines:
                 self._rest_size = len(self._rest[0])
             if not chunk:
                 last, self._rest, self._text = b"".join(self._rest), [], None
+                if self._is_text and is_end_mark(last):
+                    last = b""
                 lines += [last] if last or (self.is_whole and not self.count) else []
             if lines or not chunk:
-                self.count += len(lines)
-                return lines if self.is_whole else [line.removesuffix(b"\r") for line in lines]
+                return self._finished(lines)
+
+    def _finished(self, lines: list[bytes]) -> list[bytes]:
+        """Count the lines, and remove their endings. Raises PegelError."""
+        if self._is_text:
+            lines = without_marks(lines)
+            if lines and not self.count:
+                _refuse_other_lines(lines)
+        elif not self.is_whole:
+            lines = [line.removesuffix(b"\r") for line in lines]
+        self.count += len(lines)
+        return lines
 
     def _as_utf8(self, chunk: bytes) -> bytes:
         from pegel.errors import PegelError
@@ -104,3 +127,30 @@ class InputLines:
                 f"the input cannot be read as text: {error}; give its encoding with --encoding, "
                 f"such as utf-16-le or cp1252, or write it unchanged with --encoding {BYTES}"
             ) from None
+
+
+def _refuse_binary(start: bytes) -> None:
+    if kind := compression_of(start):
+        raise _refusal(f"the input is compressed ({kind}): unpack it first")
+    if kind := binary_format_of(start):
+        raise _refusal(f"the input is a {kind} file, which has no lines")
+
+
+def _refuse_other_lines(first: list[bytes]) -> None:
+    """Raise PegelError if the first lines of a text show that a line is not a record."""
+    if begins_indented_json(next((line for line in first if line.strip()), b"")):
+        raise _refusal(f"the input is indented JSON, whose lines are no records: {ONE_PER_LINE}")
+    if len(first) == 1 and b"\r" in first[0]:
+        raise _refusal(
+            "the lines of the input end with carriage returns, as on old Macs: convert them with "
+            "tr '\\r' '\\n'"
+        )
+
+
+def _refusal(problem: str) -> Exception:
+    from pegel.errors import PegelError
+
+    return PegelError(
+        f"{problem}; --one-record writes all of it as one record, and --encoding {BYTES} writes "
+        "each line as it is"
+    )

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Literal, cast
 
 import click
 
-from pegel.producer.lines import Columns, JsonLines, PlainLines, Split
+from pegel.producer.lines import Columns, JsonLines, PlainLines, Split, WrongLineError
 from pegel.runtime.parsing.ack_modes import parse_acks
 from pegel_tools.cli.records.input_lines import BYTES, InputLines
 from pegel_tools.cli.shared.options import (
@@ -24,7 +24,7 @@ from pegel_tools.cli.shared.options import (
 )
 from pegel_tools.cli.shared.output import echo, print_json
 from pegel_tools.cli.shared.value_types import AckChoice
-from pegel_tools.cli.shared.vocabulary import partition_option
+from pegel_tools.cli.shared.vocabulary import partition_option, side_option, side_value
 
 if TYPE_CHECKING:
     from pegel.types import OffsetRange
@@ -59,6 +59,28 @@ def _with_key(split: Split, key: bytes) -> Split:
     return keyed
 
 
+def _without_csv_syntax(split: Split, separator: bytes) -> Split:
+    """Refuse the lines of a spreadsheet's file that would leave its quotes in a key or value."""
+
+    def is_csv(line: bytes) -> bool:
+        value = line.partition(separator)[2]
+        is_quoted = line.startswith(b'"') or (value.startswith(b'"') and value.endswith(b'"'))
+        return is_quoted or line == b"sep=" + separator
+
+    def checked(lines: list[bytes], before: int) -> Columns:
+        wrong = next((n for n, line in enumerate(lines) if is_csv(line)), None)
+        if wrong is None:
+            return split(lines, before)
+        split(lines[:wrong], before)  # an earlier line may be invalid too
+        raise WrongLineError(
+            before + wrong + 1,
+            "has the quotes or the `sep=` of a CSV file, which would become a part of the record; "
+            f"convert the file for --json-lines, or keep them with --encoding {BYTES}",
+        )
+
+    return checked
+
+
 def _with_tombstones(split: Split) -> Split:
     def nulled(lines: list[bytes], before: int) -> Columns:
         columns = split(lines, before)
@@ -67,13 +89,15 @@ def _with_tombstones(split: Split) -> Split:
     return nulled
 
 
-def _separator(_context: click.Context, _option: click.Parameter, text: str | None) -> str | None:
-    """Warn of a separator that looks like a key."""
+def _separator(context: click.Context, _option: click.Parameter, long: str | None) -> str | None:
+    """Take the value of -K too, unless it looks like a key."""
+    if long is not None:
+        return long
+    text: str | None = side_value(context, "short_separator")
     if text is not None and any(map(str.isalnum, text.replace("\\t", ""))):
-        echo(
-            f"pegel: -K is --key-separator, so each line is cut at {text!r}; to give the "
-            "records this key, use --key",
-            err=True,
+        raise click.UsageError(
+            f"-K would cut each line at {text!r}: to give the records this key, use --key; to cut "
+            "the lines there, use --key-separator"
         )
     return text
 
@@ -92,11 +116,16 @@ def _print_offsets(records: OffsetRange, as_json: bool) -> None:
 @click.argument("topic")
 @cluster_options
 @click.option(
-    "-K",
     "--key-separator",
     metavar="S",
     callback=_separator,
     help=r"Separates the key from the value (\t is a tab).",
+)
+@side_option(
+    "-K",
+    "short_separator",
+    metavar="S",
+    help="Short for --key-separator, if S has no letters or digits.",
 )
 @click.option("--key", metavar="KEY", help="Give every record this key.")
 @click.option(
@@ -194,7 +223,7 @@ def produce(
     pegel produce logs --compression zstd < app.log
     echo '{"key": "alice", "value": {"euros": 10}, "headers": {"from": "shop"}}' |
         pegel produce payments --json-lines
-    pegel consume orders --from-beginning --exit-at-end --json |
+    pegel consume orders --exit-at-end --json |
         pegel produce copy --json-lines
     """
     if extra := click.get_current_context().args:
@@ -224,14 +253,15 @@ def produce(
         split: Split = JsonLines(headers)
     else:
         split = PlainLines(separator, headers)
+        if separator in {b",", b";"} and encoding != BYTES:
+            split = _without_csv_syntax(split, separator)
     if key is not None:
         split = _with_key(split, os.fsencode(key))
     if tombstones:
         if key is None and separator is None and not json_lines:
-            echo(
-                "pegel: these records have no keys, so they delete nothing; to delete a key, "
-                "write the line `KEY:` with `--key-separator :`",
-                err=True,
+            raise click.UsageError(
+                "tombstones without keys delete nothing: to delete a key, write the line `KEY:` "
+                "with `--key-separator :`; null values without keys need --json-lines"
             )
         split = _with_tombstones(split)
     if adapt is not None:
@@ -276,10 +306,9 @@ def produce(
         if ended:
             fail("; ".join(filter(None, [ended, job.told()])))
         if tombstones and key is not None and not job.acknowledged:
-            echo(
-                "pegel: the input is empty, so no tombstone was written; to delete the key, pass "
-                "an empty line, as `echo | pegel produce …` does",
-                err=True,
+            fail(
+                "the input is empty, so no tombstone was written; to delete the key, pass an "
+                "empty line, as `echo | pegel produce …` does"
             )
         job.report(as_json)
 

@@ -58,7 +58,10 @@ def config_options(function: F) -> F:
 
 def parse_changes(to_set: tuple[str, ...], unset: tuple[str, ...]) -> dict[str, str | None]:
     """The values to set; None: the default."""
-    return {**parse_settings(to_set, "--set"), **dict.fromkeys(unset)}
+    values = parse_settings(to_set, "--set")
+    if both := sorted(values.keys() & unset):
+        raise click.UsageError(f"{both[0]} is given to both --set and --unset; give it to one")
+    return {**values, **dict.fromkeys(unset)}
 
 
 async def show_configs(

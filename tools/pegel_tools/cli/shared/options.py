@@ -307,16 +307,31 @@ def parse_settings(settings: Iterable[str], hint: str) -> dict[str, str]:
     from pegel.runtime.parsing.settings import short_retention, without_unit
 
     pairs = parse_pairs(settings, hint, "KEY=VALUE, such as retention.ms=3600000")
-    found = {key: value.strip() for key, value in pairs}
+    found = once_each(((key, value.strip()) for key, value in pairs), hint)
     for key, value in found.items():
         if listed := re.fullmatch(r"\[([\w ,]*)\]", value):  # as Kafka's scripts take a list
             found[key] = listed[1]
         number = without_unit(key, value)
         if number is not None:
-            raise click.BadParameter(f"{key} takes no unit: write {key}={number}", param_hint=hint)
+            raise click.BadParameter(
+                f"{key} takes a plain whole number: write {key}={number}", param_hint=hint
+            )
         kept = short_retention(key, value)
         if kept is not None:
             echo(f"pegel: {key}={value} deletes records after {show_seconds(kept)}", err=True)
+    return found
+
+
+def once_each(pairs: Iterable[tuple[str, str]], hint: str) -> dict[str, str]:
+    """Raise click.BadParameter if a setting has two values, of which only one would apply."""
+    found: dict[str, str] = {}
+    for key, value in pairs:
+        if found.setdefault(key, value) != value:
+            raise click.BadParameter(
+                f"{key} is given twice, with different values; give one, and run the command again "
+                "for the other",
+                param_hint=hint,
+            )
     return found
 
 

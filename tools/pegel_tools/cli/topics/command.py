@@ -80,7 +80,7 @@ _HINTS = {
         ("count", "size", "offsets"),
         "`pegel topics list` shows the sizes. "
         "`pegel topics describe NAME` shows where each partition starts and ends. To count the "
-        "records exactly, run `pegel consume NAME --from-beginning --exit-at-end --json | wc -l`.",
+        "records exactly, run `pegel consume NAME --exit-at-end --json | wc -l`.",
     ),
     **dict.fromkeys(
         ("replicate", "replication", "replicas", "reassign"),

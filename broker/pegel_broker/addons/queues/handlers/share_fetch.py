@@ -83,6 +83,8 @@ async def share_fetch(request: Request[f.ShareFetchRequest]) -> f.ShareFetchResp
         allowed, errors = _readable(request, groups.sessions.places(owner))
         if message.dead_letter_topic:
             groups.on_members_letter_topic(owner[0], message.dead_letter_topic)
+        if message.isolation_level >= 0:
+            groups.on_members_isolation(owner[0], read_committed=message.isolation_level == 1)
         if not message.is_renew_ack:
             is_outdated = ErrorCode.UNKNOWN_TOPIC_ID in errors.values()
             asking = groups.fetch(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
@@ -104,6 +105,8 @@ class ShareGroups:
         self._failures: dict[SharePartitionKey, tuple[int, Failures]] = {}
         # By group: where its members say that they write dead letters.
         self._members_letter_topics: dict[str, str] = {}
+        # The groups whose members have asked for committed records, the latest last.
+        self._read_committed: dict[str, None] = {}
 
     def options(self, group_id: str) -> ShareOptions:
         configs, offered = self._configs(group_id), dead_letters_offered(self._replicas.image)
@@ -112,6 +115,8 @@ class ShareGroups:
             if len(self._options) >= _OPTIONS_MAX:
                 self._options.clear()
             options = ShareOptions.of(configs, dead_letters_offered=offered)
+            if group_id in self._read_committed:
+                options = replace(options, read_committed=True)
             known = self._options[group_id] = configs, offered, options
         return known[2]
 
@@ -137,6 +142,17 @@ class ShareGroups:
         if topic in self._replicas.image.topics_by_name:
             known.pop(group_id, None)
             known[group_id] = topic
+            if len(known) > _OPTIONS_MAX:
+                del known[next(iter(known))]
+
+    def on_members_isolation(self, group_id: str, *, read_committed: bool) -> None:
+        """A member asks for committed records, or leaves that to the group's settings again."""
+        known = self._read_committed
+        if (group_id in known) != read_committed:
+            self._options.pop(group_id, None)
+        known.pop(group_id, None)
+        if read_committed:
+            known[group_id] = None
             if len(known) > _OPTIONS_MAX:
                 del known[next(iter(known))]
 

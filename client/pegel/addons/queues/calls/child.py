@@ -215,7 +215,7 @@ def _attempt(handler: Handler, job: Job, loop: _EventLoop) -> Failure | None:
     try:
         if (failure := handler.deserialize(job)) is not None:
             return failure
-        with dropped_coroutines(handler.function, job) as dropped:
+        with dropped_coroutines() as dropped:
             if handler.is_async:
                 result = loop.run(handler.call_async(job))
             elif is_pending(result := handler.call(job, loop.finish)):

@@ -132,8 +132,8 @@ class _Call:
         return await self._on_thread(read) if self._handler.deserializer_may_block else read()
 
     async def _call(self) -> Failure | None:
-        function, job = self._handler.function, self._job
-        with dropped_coroutines(function, job) as dropped:
+        job = self._job
+        with dropped_coroutines() as dropped:
             if self._handler.is_async:
                 result = await self._handler.call_async(job)
             else:

@@ -40,7 +40,8 @@ async def begin_with_the_first(
             on_warning(
                 f"share group {name!r} gets {counted(early, 'job')} written before its first "
                 "worker started, but only in this test: elsewhere, a new group skips such jobs. "
-                f"Use client.work, or set the group's {_RESET} to earliest, here and in production"
+                f"Use Pegel's workers, or set the group's {_RESET} to earliest, here and in "
+                "production"
             )
 
 

@@ -17,6 +17,7 @@ from pegel.addons.queues.offsets import set_start_offsets
 from pegel.admin.describe_groups import SHARE
 from pegel.client import AsyncClient
 from pegel.errors import PegelError
+from pegel.producer.checks import unchanged_timestamps
 from pegel.testing.suite.messages.names import Names
 from pegel.testing.suite.messages.state_names import FENCING_LOCK
 from pegel.testing.suite.state.contents import committed_contents, own_config
@@ -189,7 +190,7 @@ async def put_back(client: AsyncClient, names: Names, state: State) -> None:
             records.values,
             keys=records.keys,
             headers=records.headers,
-            timestamps=records.timestamps,
+            timestamps=unchanged_timestamps(records.timestamps),
             partition=partition,
         )
         for name, topic in state.topics.items()

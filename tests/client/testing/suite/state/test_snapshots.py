@@ -65,8 +65,10 @@ def test_workers_of_a_queue_go_on_where_they_were(kafka: Kafka) -> None:
         begin = {"share.auto.offset.reset": "earliest"}
         client.admin.alter_config(ConfigResourceType.GROUP, "workers", begin)
         with client.queue("jobs", group="workers") as queue:
-            assert next(queue).value == b"1"
+            next(queue).accept()
         with kafka.snapshot(), client.queue("jobs", group="workers") as queue:
-            assert next(queue).value == b"2"
+            job = next(queue)
+            assert job.value == b"2"
+            job.accept()
         with client.queue("jobs", group="workers") as queue:
             assert next(queue).value == b"2"

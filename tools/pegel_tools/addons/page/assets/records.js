@@ -25,6 +25,7 @@ export function Records({ topic, asked, partitions, access }) {
   const [state, setState] = useState({ busy: false, error: "" });
   const [follows, setFollows] = useState(false);
   const [skipped, setSkipped] = useState(0);
+  const [heldBack, setHeldBack] = useState([]); // the partitions with an open transaction
   const turn = useRef(0);
   const reads = access !== "look";
 
@@ -45,6 +46,7 @@ export function Records({ topic, asked, partitions, access }) {
           atEnd: page.at_end, scanned: last.scanned + page.scanned, left: page.left,
         };
         setFound(last);
+        setHeldBack(page.held_back);
       } while (isSearch(wish) && !last.atEnd && last.records.length < wanted);
       setState({ busy: false, error: "" });
     } catch (error) {
@@ -73,6 +75,7 @@ export function Records({ topic, asked, partitions, access }) {
       try {
         const page = await ask("records", { topic, partition: wish.partition, key: wish.key, text: wish.text, field: wish.field, at: "now", limit: AT_ONCE, cursor: cursor ? written(cursor) : "" });
         if (!current) return;
+        setHeldBack(page.held_back);
         // More arrive than anybody could read: go on with the newest.
         const isLate = page.left > AT_ONCE && !isSearch(wish);
         if (isLate) setSkipped((n) => n + page.left);
@@ -112,6 +115,7 @@ export function Records({ topic, asked, partitions, access }) {
         <label><input type="checkbox" checked=${follows} onChange=${(event) => setFollows(event.target.checked)} /> ${t("records.follow")}</label>
       </form>
       <${Problem} text=${state.error} />
+      ${heldBack.length > 0 && html`<p class="quiet" role="status">${t("records.heldBack", { partitions: heldBack.join(", ") })}</p>`}
       ${remarks.map((text) => html`<p class="quiet">${text}</p>`)}
       ${found.records.length > 0 && html`<p class="records-head" aria-hidden="true"><span>${t("records.place")}</span><span>${t("records.written")}</span><span>${t("column.key")}</span><span>${t("column.value")}</span></p>`}
       <ol class="records">

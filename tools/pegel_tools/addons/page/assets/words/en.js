@@ -127,6 +127,7 @@ export const en = {
   "records.field": "JSON: customer.id=42",
   "records.scanned": ({ n, left, all }) => (left ? `${n} of ${all} records searched` : `all ${n} records searched`),
   "records.stop": "Stop",
+  "records.heldBack": ({ partitions }) => `An open transaction holds back the newest records of partition ${partitions}. They appear when it ends.`,
   "records.skipped": ({ n }) => `${n} records skipped: they arrive faster than they can be shown.`,
   "record.address": "Link to this record",
   "record.save": "Save the whole record",

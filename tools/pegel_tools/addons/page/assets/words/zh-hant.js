@@ -273,6 +273,7 @@ export const zh = {
   "records.field": "JSON：customer.id=42",
   "records.scanned": ({ n, left, all }) => (left ? `已搜尋 ${all} 筆中的 ${n} 筆` : `${n} 筆全部搜尋完畢`),
   "records.stop": "停止",
+  "records.heldBack": ({ partitions }) => `分割區 ${partitions} 有尚未結束的交易，最新的紀錄要等交易結束後才會顯示。`,
   "records.skipped": ({ n }) => `略過了 ${n} 筆：紀錄來得太快，無法全部顯示。`,
   "record.address": "這筆紀錄的連結",
   "record.save": "儲存全部內容",
