@@ -506,7 +506,7 @@ class ControllerNode:
         if hello.node_id in self.controllers:
             self._too_old.add(hello.node_id)
         if self._log_limit.due("old release") is not None:
-            _log.error("refusing a connection: %s", why)
+            _log.warning("refusing a connection: %s", why)
         raise RpcRefusedError(ErrorCode.UNSUPPORTED_VERSION, why)
 
     def _learn_controllers(self, hello: HelloRequest) -> None:
