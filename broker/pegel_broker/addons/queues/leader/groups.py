@@ -203,6 +203,7 @@ class ShareGroups:
         leader = self._leaders.get(key)
         if self._failures_in(key, leader) == Failures():
             return
+        is_start_stored = leader is None or leader.is_start_stored
         found = await self.persister.summary(key)
         if found.error or leader is not self._leaders.get(key):
             return
@@ -212,7 +213,7 @@ class ShareGroups:
             return
         else:
             epoch = leader.state_epoch
-        if found.start < 0 or found.state_epoch != epoch:
+        if (found.start < 0 and is_start_stored) or found.state_epoch != epoch:
             if leader is not None:
                 leader.core = None
                 leader.end(ErrorCode.NOT_LEADER_OR_FOLLOWER)

@@ -109,6 +109,7 @@ class ShareLeader:
         # Of the persisted state, and whether there was none yet.
         self.state_epoch = 0
         self.is_first = False
+        self.is_start_stored = False  # whether the coordinator has had the group's start offset
         self._replica = replica
         self._state = state
         self._replicas = replicas
@@ -221,6 +222,7 @@ class ShareLeader:
             self._loading = asyncio.create_task(self._start_again(min(start, end)))
             return
         self.state_epoch, self.is_first = persisted.state_epoch, persisted.start < 0
+        self.is_start_stored = not self.is_first
         self.core = SharePartition(
             self._options().limits,
             start,
@@ -503,7 +505,7 @@ class ShareLeader:
                     _settle(self._sent, ErrorCode.COORDINATOR_NOT_AVAILABLE)
                 await asyncio.sleep(RETRY)
                 continue
-            failing_since = None
+            failing_since, self.is_start_stored = None, True
             _settle(self._sent, ErrorCode.NONE)
         self._writing = None
         self._serve_soon()
