@@ -56,6 +56,7 @@ _OF_CLIENT = (
 )
 _OF_BROKER = (
     "handlers/authorization/gate",
+    "handlers/confirm_stored",
     "handlers/fetch",
     "handlers/fetch_items",
     "handlers/fetched_topics",
@@ -65,6 +66,9 @@ _OF_BROKER = (
     "log/copied_batches",
     "log/directory/disk_reserve",
     "log/directory/log_directory",
+    "log/journal/backlog",
+    "log/journal/format",
+    "log/journal/journal",
     "log/leader_epochs",
     "log/manager/refused_log",
     "log/partition_log",

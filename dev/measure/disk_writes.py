@@ -59,7 +59,7 @@ def _trickle(client: pegel.Client, case: Case, disk: Path, seconds: int) -> None
 
 
 def megabytes_per_hour(seconds: int, case: Case) -> float:
-    settings = {"log.flush.interval.messages": "1"} if case.syncs else {}
+    settings = {} if case.syncs else {"write.caching": "true"}
     with (
         TemporaryDirectory() as home,
         small_disk(Path(home), 2000 * MB) as disk,

@@ -8,6 +8,7 @@ from __future__ import annotations
 import errno
 import os
 from collections import Counter
+from collections.abc import Callable
 from contextlib import suppress
 from enum import StrEnum
 
@@ -121,7 +122,7 @@ class DiskWithHabits(MemoryDisk):
             self._scanned.add(path)
             raise self._refusal(Habit.SCANNED, errno.EBUSY, path)
 
-    def remove_tree(self, path: str) -> None:
+    def remove_tree(self, path: str, may_go_on: Callable[[], bool] = lambda: True) -> bool:
         if path.endswith("-delete"):
             self._scan(path)
         keeping = self.habits & {Habit.HIDES_OPEN_FILES, Habit.HOLDS_OPEN_FILES}
@@ -130,7 +131,7 @@ class DiskWithHabits(MemoryDisk):
                 with suppress(OSError):
                     self.remove(file)
             raise self._refusal(min(keeping), errno.ENOTEMPTY, path)
-        super().remove_tree(path)
+        return super().remove_tree(path, may_go_on)
 
     def usage(self, path: str) -> tuple[int, int]:
         if Habit.SIZELESS not in self.habits:

@@ -35,6 +35,7 @@ SETTINGS: dict[str, tuple[int | float | str, ...]] = {
     "segment.index.bytes": (48, 10 << 20),
     "segment.jitter.ms": (0, 300),
     "segment.ms": (500, 3_000),
+    "write.caching": (False, True),
 }
 # By how much a producer's clock is ahead; None if its records have no timestamps.
 CLOCKS_MS = (0, 0, 1, -1, 30_000, -30_000, 365 * 24 * HOUR_MS, -365 * 24 * HOUR_MS, None)

@@ -15,9 +15,12 @@ from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel_broker.log import LogConfig, LogManager, PartitionLog, ReadResult
+from pegel_broker.log.directory.log_directory import AWAITED_SYNC_QUEUES, BULK_SYNC_QUEUE
 
 TOPIC_ID = uuid.UUID("00112233-4455-6677-8899-aabbccddeeff")
 PATH = "/data"
+# The queues whose work makes a log's batches durable.
+SYNC_QUEUES = ("log-journal", *AWAITED_SYNC_QUEUES, BULK_SYNC_QUEUE)
 NOW = 1_700_000_000_000
 
 
@@ -79,6 +82,10 @@ def config(values: Mapping[str, int | str] | None = None, **settings: int | str)
     return LogConfig.from_values({**(values or {}), **merged})
 
 
+# For tests of what segments guarantee without the journal.
+CACHING = config(write_caching=True)
+
+
 def batch(
     count: int = 1,
     *,
@@ -134,7 +141,7 @@ async def read_all(log: PartitionLog, start: int | None = None) -> bytes:
 
 
 async def settle(log: PartitionLog) -> None:
-    """Waits until everything appended is on disk."""
+    """Waits until everything appended is stored."""
     while log.stored_offset < log.log_end_offset and log.offline is None:
         await asyncio.sleep(0)
 

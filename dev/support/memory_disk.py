@@ -25,20 +25,45 @@ from pegel.runtime.sync_threads import SYNCS_AT_ONCE
 
 # The calls that wait for the device, and how many flushes each needs by itself.
 FLUSHES = {"sync": 1, "sync_directory": 1, "write_file": 2}
+SECTOR = 512
 
 
 class MemoryNode:
     """An inode: ``data`` is what processes see, ``durable`` what survives a power loss."""
 
-    __slots__ = ("allocated", "changed_ms", "data", "durable", "identity", "origin")
+    __slots__ = (
+        "allocated",
+        "changed_ms",
+        "data",
+        "durable",
+        "identity",
+        "is_overwritten",
+        "origin",
+    )
 
     def __init__(self) -> None:
         self.changed_ms = 0
         self.data = bytearray()
         self.durable = b""
+        self.is_overwritten = False  # in place, since the last sync
         self.allocated = 0  # bytes allocated beyond its size
         self.identity = ""  # chosen when it is first asked for
         self.origin = object()  # the same for the node that replaces this one after a power loss
+
+
+def _survivor(node: MemoryNode, random: Random | None) -> MemoryNode:
+    """Return the node that replaces ``node`` after a power loss."""
+    kept = node.durable
+    if random is not None and len(node.data) > len(kept) and node.data.startswith(kept):
+        kept = bytes(node.data[: random.randint(len(kept), len(node.data))])
+    elif random is not None and node.is_overwritten and len(node.data) == len(kept):
+        sectors = (slice(at, at + SECTOR) for at in range(0, len(kept), SECTOR))
+        pairs = ((node.durable[sector], node.data[sector]) for sector in sectors)
+        kept = b"".join(old if old == new or random.random() < 0.3 else new for old, new in pairs)
+    fresh = MemoryNode()
+    fresh.changed_ms, fresh.identity, fresh.origin = node.changed_ms, node.identity, node.origin
+    fresh.data, fresh.durable = bytearray(kept), kept
+    return fresh
 
 
 class MemoryFile:
@@ -94,6 +119,8 @@ class MemoryFile:
             node += bytes(offset - len(node))
         self._disk.take_room(max(0, offset + len(data) - len(node)), self._path)
         node[offset : offset + len(data)] = bytes(data)
+        self._node.is_overwritten = True
+        self._disk.on_overwritten(self._node, offset, offset + len(data))
 
     def truncate(self, size: int) -> None:
         self._enter("truncate")
@@ -106,7 +133,7 @@ class MemoryFile:
 
     def sync(self) -> None:
         self._enter("sync")
-        self._node.durable = bytes(self._node.data)
+        self._node.durable, self._node.is_overwritten = bytes(self._node.data), False
 
     def size(self) -> int:
         self._enter("size")
@@ -179,6 +206,9 @@ class MemoryDisk:
         if self.fault is not None:
             self.fault(call, path)
 
+    def on_overwritten(self, node: MemoryNode, start: int, end: int) -> None:
+        """Note that these bytes of a file are dirty again."""
+
     def take_room(self, size: int, path: str) -> None:
         """Reserve space. Raises OSError if that many bytes do not fit."""
         if self.capacity is not None:
@@ -198,23 +228,23 @@ class MemoryDisk:
     def crash(self, random: Random | None = None) -> None:
         """Lose power: return to the durable state.
 
-        With ``random``, a prefix of each file's unsynced growth may have reached the disk as well.
+        With ``random``, a prefix of each file's unsynced growth may have reached the disk as well,
+        and so may any of the sectors that were overwritten.
         """
         self.directories = set(self._durable_directories)
-        self.files = {}
-        for path, node in self._durable_files.items():
-            kept = node.durable
-            if random is not None and len(node.data) > len(kept) and node.data.startswith(kept):
-                kept = bytes(node.data[: random.randint(len(kept), len(node.data))])
-            fresh = MemoryNode()
-            fresh.changed_ms, fresh.identity = node.changed_ms, node.identity
-            fresh.origin = node.origin
-            fresh.data = bytearray(kept)
-            fresh.durable = kept
-            self.files[path] = fresh
+        self.files = {path: _survivor(node, random) for path, node in self._durable_files.items()}
         self._durable_files = dict(self.files)
         self.locks.clear()
         self.fault = None
+
+    def after_crash(self, random: Random) -> MemoryDisk:
+        """Return what a power cut at this moment would leave, and let this disk go on."""
+        other = MemoryDisk()
+        other._identities = self._identities
+        other._durable_directories = set(self._durable_directories)
+        other._durable_files = dict(self._durable_files)
+        other.crash(random)
+        return other
 
     def copy(self) -> MemoryDisk:
         """The same content on another disk, all of it durable; for testing several crash points."""
@@ -314,7 +344,7 @@ class MemoryDisk:
         self._removed(self._node(path))
         del self.files[path]
 
-    def remove_tree(self, path: str) -> None:
+    def remove_tree(self, path: str, may_go_on: Callable[[], bool] = lambda: True) -> bool:
         self.enter("remove_tree", path)
         if path not in self.directories:
             raise FileNotFoundError(errno.ENOENT, "No such directory", path)
@@ -323,6 +353,7 @@ class MemoryDisk:
         }
         for name in [name for name in self.files if name.startswith(path + "/")]:
             self._removed(self.files.pop(name))
+        return True
 
     def sync_directory(self, path: str) -> None:
         self.enter("sync_directory", path)

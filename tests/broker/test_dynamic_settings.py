@@ -153,6 +153,7 @@ SETTINGS: dict[str, tuple[str, Callable[[NodeUnderTest], object]]] = {
     "log.cleanup.policy": ("compact", lambda n: _log(n).config),
     "log.flush.interval.messages": ("7", lambda n: _log(n).config),
     "log.flush.interval.ms": ("7", lambda n: _log(n).config),
+    "write.caching": ("true", lambda n: _log(n).config),
     "log.index.interval.bytes": ("7", lambda n: _log(n).config),
     "log.index.size.max.bytes": ("70", lambda n: _log(n).config),
     "log.message.timestamp.after.max.ms": ("7", lambda n: _log(n).config),

@@ -138,7 +138,6 @@ class CoordinatorManager:
             peers=peers,
             corrections=self.corrections,
             has_lost_power=has_lost_power,
-            static_configs=static_configs,
         )
         self.orphans = OrphanCheck(replicas, peers, self.corrections)
 

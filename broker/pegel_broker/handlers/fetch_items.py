@@ -11,7 +11,7 @@ from uuid import UUID
 
 from pegel.protocol.codec import skip_tagged_fields
 from pegel.protocol.errors import ProtocolError
-from pegel.protocol.messages.fetch import FetchRequest
+from pegel.protocol.messages.fetch import STORED_OFFSET_TAG, FetchRequest
 from pegel.protocol.schema import NULL_UUID
 from pegel.protocol.wire import read_unsigned_varint, refuse_elements, uuid_of
 from pegel_broker.replication.leader.fetch_session import FINAL_EPOCH
@@ -31,6 +31,7 @@ _ROWS: Final = (
     + [Struct(">iiqqi")] * (FLEXIBLE - LEADER_EPOCH)
     + [Struct(">iiqiqix")]
 )
+_OFFSET: Final = Struct(">q")
 
 
 class FetchItems:
@@ -81,7 +82,7 @@ class FetchItems:
                     item = _item(name, topic_id, version, layout.unpack(row))
                     self._count += repeats
                     if is_flexible and row[-1]:
-                        at = skip_tagged_fields(frame, at - 1)
+                        at = _read_tagged_fields(item, frame, at - 1)
                     elif repeats:
                         known[row] = item
                 items.append(item)
@@ -105,6 +106,19 @@ def _item(name: str, topic_id: UUID, version: int, fields: tuple[int, ...]) -> F
     else:
         partition, offset, max_bytes = fields
     return FetchItem(name, topic_id, partition, offset, max_bytes, epoch, last_epoch, start)
+
+
+def _read_tagged_fields(item: FetchItem, frame: memoryview, start: int) -> int:
+    """Take a follower's stored offset from a partition's fields; return the position after them."""
+    end = skip_tagged_fields(frame, start)
+    count, at = read_unsigned_varint(frame, start)
+    for _ in range(count):
+        tag, at = read_unsigned_varint(frame, at)
+        size, at = read_unsigned_varint(frame, at)
+        if tag == STORED_OFFSET_TAG and size == _OFFSET.size:
+            item.stored_offset = min(_OFFSET.unpack_from(frame, at)[0], item.fetch_offset)
+        at += size
+    return end
 
 
 def _length(frame: memoryview, at: int, width: int, is_compact: bool) -> tuple[int, int]:

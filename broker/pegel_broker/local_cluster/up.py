@@ -44,6 +44,7 @@ from pegel_broker.node.server_command import (
     key_and_value,
     log_format_option,
     log_level_option,
+    throw_away_option,
     topic_option,
     until_eof_option,
 )
@@ -134,6 +135,12 @@ _LOCAL_AGAIN = "the last start had --advertise, but this time only this machine 
     "DATA_DIR/authority.pem. [default: as when the data directory was created]",
 )
 @click.option(
+    "--no-sync",
+    is_flag=True,
+    help="Let acks=all wait for no disk (write.caching=true), for this start. A power cut can then "
+    "lose acknowledged records.",
+)
+@click.option(
     "--set",
     "settings",
     multiple=True,
@@ -158,6 +165,7 @@ _LOCAL_AGAIN = "the last start had --advertise, but this time only this machine 
 @log_format_option
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document when it is ready.")
 @until_eof_option
+@throw_away_option
 @click.option(
     "--breakable",
     is_flag=True,
@@ -186,6 +194,7 @@ def up(
     registry_port: int | None = None,
     topics: tuple[str, ...] = (),
     advertise: str = "",
+    no_sync: bool = False,
 ) -> None:
     """Start a cluster of real processes on this machine and run it until Ctrl-C or SIGTERM.
 
@@ -200,6 +209,8 @@ def up(
     from pegel_broker.node.configuration import checked_config
     from pegel_broker.node.run import run_node  # noqa: F401 (imported once, before the forks)
 
+    if no_sync:
+        settings = ("write.caching=true", *settings)
     settings = with_registry(settings, schema_registry)
     declared = declaring(topics, dict(map(key_and_value, settings)))
     settings = (*settings, *(f"{key}={value}" for key, value in declared.items()))

@@ -22,9 +22,18 @@ LOCK_FILE = ".lock"
 CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown"
 # Only Pegel has this file. It is empty, and exists while the checkpoints may list a deleted log.
 DELETING_FILE = ".deleting"
-# Only Pegel has these two files; see ``directory/synced_logs.py``.
+# Only Pegel has this file; see ``directory/synced_logs.py``.
 SYNCED_LOGS_FILE = "synced-logs"
-SYNC_FAILED_FILE = "sync-failed"
+# Only Pegel has a journal; see ``journal/files.py``. "journal-0" would be the folder of a topic.
+JOURNAL_FILES = "journal.a", "journal.b"
+# The last line of ``meta.properties`` while there is a journal. Earlier releases refuse any version
+# but 1, and quote this one in their message.
+JOURNAL_MARK = (
+    b"\nversion=2, with a journal that only Pegel 0.9.0 or later can replay. Keep this file as it "
+    b"is: start such a release, and stop it cleanly, before you go back\n"
+)
+# In the folder of a damaged log, this file has the log's entries of the journal.
+UNREPLAYED_FILE = "unreplayed-journal"
 LEADER_EPOCH_FILE = "leader-epoch-checkpoint"
 # Only Pegel has this file. It holds the checksum of the leader epoch file, if that file has more
 # than ``FEW_EPOCHS`` entries.
@@ -188,6 +197,13 @@ def decode_properties(data: bytes) -> dict[str, str]:
         return properties_file.parse(decode_text(data, "the file"))
     except ValueError as error:
         raise CheckpointError(str(error)) from None
+
+
+def without_journal_mark(data: bytes) -> bytes:
+    """Return ``meta.properties`` without ``JOURNAL_MARK``, even if a crash has torn it."""
+    text = data.rstrip(b"\0")
+    start = text.rfind(b"\n", 0, len(text) - 1)
+    return text[:start] if start >= 0 and JOURNAL_MARK.startswith(text[start:]) else text
 
 
 def encode_clean_shutdown(broker_epoch: int, offline: Iterable[tuple[str, int]] = ()) -> bytes:

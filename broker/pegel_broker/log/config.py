@@ -11,6 +11,7 @@ from pegel_controller.config import (
     TOPIC_CONFIGS,
     Value,
     default_value,
+    syncs_each_write,
 )
 
 __all__ = ["LONG_MAX", "LogConfig"]
@@ -43,6 +44,7 @@ class LogConfig:
     uncompressed is not refused for being compressed.
     """
 
+    write_caching: bool
     flush_messages: int
     flush_ms: int
     index_interval_bytes: int
@@ -73,6 +75,10 @@ class LogConfig:
     fencing_lock: str
     flush_transactions: bool = False
 
+    @property
+    def syncs_each_write(self) -> bool:
+        return syncs_each_write(self.write_caching, self.flush_messages)
+
     @classmethod
     def from_values(cls, values: Mapping[str, Value] | None = None) -> LogConfig:
         """Build a config from parsed values, which are keyed by Kafka's config names.
@@ -95,6 +101,7 @@ class LogConfig:
         if "delete" in policies and (retained := number("retention.bytes")) >= 0:
             roll_bytes = min(roll_bytes, max(retained // SEGMENTS_RETAINED, ROLL_BYTES_MIN))
         return cls(
+            write_caching=bool(number("write.caching")),
             flush_messages=number("flush.messages"),
             flush_ms=number("flush.ms"),
             index_interval_bytes=number("index.interval.bytes"),

@@ -16,6 +16,7 @@ _NAMES = (
     files.LEADER_EPOCH_FILE,
     files.LEADER_EPOCH_CHECKSUM_FILE,
     files.COMPACTED_FILE,
+    files.UNREPLAYED_FILE,
 )
 # The files of segments, producer snapshots, and the start marker.
 _NUMBERED = re.compile(r"\d{20}\.\w+|before-\d{20}")

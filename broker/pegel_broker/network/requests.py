@@ -229,5 +229,6 @@ class RequestReader:
         channel, replicas = self._channel, self._broker.replicas
         peer = "" if message.transactional_id else channel.peer
         resume = partial(channel.release_request, size)
-        if replicas.logs.await_room(resume) or replicas.validation_queue.await_room(peer, resume):
+        is_held_up = replicas.logs.is_behind and replicas.await_room(message, resume)
+        if is_held_up or replicas.validation_queue.await_room(peer, resume):
             channel.hold_request(size)

@@ -9,11 +9,14 @@ from pegel.runtime import World
 from pegel.runtime.disk import LockedError
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.checkpoint_files import (
+    JOURNAL_FILES,
+    JOURNAL_MARK,
     META_PROPERTIES_FILE,
     CheckpointError,
     decode_properties,
     decode_uuid,
     encode_uuid,
+    without_journal_mark,
 )
 from pegel_broker.log.log_folders import has_logs
 from pegel_broker.membership.known_controllers import (
@@ -57,7 +60,7 @@ def _or_undo_recovery(reason: str, path: str) -> str:
 
 def _identity(data: bytes) -> tuple[str, str]:
     """Return the cluster id and the node id in ``meta.properties``. Raises CheckpointError."""
-    meta = decode_properties(data)
+    meta = decode_properties(without_journal_mark(data))
     for key in ("version", "cluster.id", "node.id", "directory.id"):
         if key not in meta:
             raise CheckpointError(f"{key} is missing")
@@ -181,10 +184,14 @@ class DataDirectory:
         config = self._config
         cluster = config.cluster_id or "ID (`pegel cluster describe` on another node shows it)"
         directory = encode_uuid(uuid.UUID(int=self._world.random.getrandbits(128), version=4))
-        return (
+        advice = (
             "restore it from a backup, or create it again with a line for each of: version=1 "
             f"cluster.id={cluster} node.id={config.node_id} directory.id={directory}"
         )
+        if self._world.disk.exists(f"{self.log_path}/{JOURNAL_FILES[0]}"):
+            mark = JOURNAL_MARK.decode().strip()
+            advice += f'. To have the journal replayed, add an empty line and then "{mark}"'
+        return advice
 
     def save_log_id(self, log_id: str) -> None:
         """Only the first id is saved: it never changes."""

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from pegel.runtime.disk import skip_syncs
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.parsing.pairs import split_setting
 from pegel.runtime.untrusted_text import decode_text
@@ -70,6 +71,14 @@ topic_option = click.option(
     help="Create this topic at the start unless it exists, such as orders:6:3 or "
     "prices:1:compact; may be repeated. Adds to the setting create.topics.",
 )
+throw_away_option = click.option(
+    "--throw-away",
+    is_flag=True,
+    hidden=True,
+    expose_value=False,
+    callback=lambda _context, _option, is_given: skip_syncs() if is_given else None,
+    help="pegel.testing will delete the data: follow the rules for syncs, but wait for no disk.",
+)
 until_eof_option = click.option(
     "--until-eof",
     is_flag=True,
@@ -123,6 +132,7 @@ until_eof_option = click.option(
     help="Check the settings and the files that they name, and exit. The node may be running.",
 )
 @until_eof_option
+@throw_away_option
 @click.option(
     "--breakable",
     is_flag=True,

@@ -94,6 +94,7 @@ class FetchItem:
         "log_start_offset",
         "max_bytes",
         "partition",
+        "stored_offset",
         "told",
         "topic",
         "topic_id",
@@ -114,6 +115,8 @@ class FetchItem:
         self.topic_id = topic_id
         self.partition = partition
         self.fetch_offset = fetch_offset
+        # How far a follower has stored the records. It may fetch on while it syncs.
+        self.stored_offset = fetch_offset
         self.max_bytes = max_bytes
         self.current_leader_epoch = current_leader_epoch
         self.last_fetched_epoch = last_fetched_epoch

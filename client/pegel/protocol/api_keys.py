@@ -125,6 +125,7 @@ class ApiKey(IntEnum):
     WATCH_STATE = 20_010
     DESCRIBE_GROUP_ACTIVITY = 20_011
     CHECK_REPLICA = 20_012
+    CONFIRM_STORED = 20_013
 
 
 class ApiInfo(NamedTuple):
@@ -248,6 +249,7 @@ _VERSIONS = {
     ApiKey.WATCH_STATE: (0, 2, 0),
     ApiKey.DESCRIBE_GROUP_ACTIVITY: (0, 1, 0),
     ApiKey.CHECK_REPLICA: (0, 0, 0),
+    ApiKey.CONFIRM_STORED: (0, 0, 0),
 }
 
 # Kafka 4 has removed the versions before these (KIP-896), which older clients still send.

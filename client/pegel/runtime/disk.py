@@ -31,6 +31,7 @@ Buffer = bytes | bytearray | memoryview
 
 _IOV_MAX = 1024
 _ZEROS = 1 << 20
+_SKIPS_SYNCS = threading.Event()
 # How macOS says that a file system, such as one on the network, has no F_FULLFSYNC.
 _NO_FULL_SYNC = (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL)
 # How SMB and the shared folders of virtual machines say that they do not have an operation.
@@ -162,7 +163,9 @@ class Disk(Protocol):
 
     def remove(self, path: str) -> None: ...
 
-    def remove_tree(self, path: str) -> None: ...
+    def remove_tree(self, path: str, may_go_on: Callable[[], bool] = lambda: True) -> bool:
+        """Remove a folder. Stop early, and return False, once ``may_go_on()`` is false."""
+        ...
 
     def sync_directory(self, path: str) -> None: ...
 
@@ -403,13 +406,22 @@ def _full_sync(fd: int) -> bool:
     return False
 
 
+def skip_syncs() -> None:
+    """Let every sync of this process return at once, because its files will be thrown away."""
+    _SKIPS_SYNCS.set()
+
+
+def _flush(fd: int, sync: Callable[[int], None]) -> None:
+    if not _SKIPS_SYNCS.is_set() and not _full_sync(fd):
+        sync(fd)
+    note_progress()
+
+
 def _sync(fd: int, sync: Callable[[int], None]) -> None:
     try:
-        if not _full_sync(fd):
-            sync(fd)
+        _flush(fd, sync)
     except OSError as error:
         raise SyncError(error.errno, error.strerror) from error
-    note_progress()
 
 
 class _FileLock:
@@ -462,9 +474,7 @@ class RealDisk:
             rest = memoryview(data)
             while rest:
                 rest = rest[os.write(fd, rest) :]
-            if not _full_sync(fd):
-                os.fsync(fd)
-            note_progress()
+            _flush(fd, os.fsync)
         except OSError:
             with contextlib.suppress(OSError):  # on a full disk, it would take up space
                 os.remove(aside)
@@ -495,14 +505,17 @@ class RealDisk:
     def remove(self, path: str) -> None:
         os.remove(path)
 
-    def remove_tree(self, path: str) -> None:
+    def remove_tree(self, path: str, may_go_on: Callable[[], bool] = lambda: True) -> bool:
         if not os.path.islink(path):
             # Each large file takes a while, and a log may have thousands.
             for name in os.listdir(path):
                 with contextlib.suppress(OSError):  # ``rmtree`` removes or reports what is left.
                     os.remove(f"{path}/{name}")
+                    if not may_go_on():
+                        return False
                 note_progress()
         shutil.rmtree(path)
+        return True
 
     def sync_directory(self, path: str) -> None:
         fd = os.open(path or ".", os.O_RDONLY | os.O_CLOEXEC)

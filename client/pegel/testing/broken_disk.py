@@ -23,6 +23,11 @@ from pegel.testing.switches import DiskState, Switches
 _LOOK_SECONDS = 0.002
 
 
+def _size_of_tree(path: str) -> int:
+    files = (os.path.join(folder, name) for folder, _, names in os.walk(path) for name in names)
+    return sum(map(os.path.getsize, files))
+
+
 class BreakableDisk:
     """Wraps ``disk`` with the faults set in the node's switches. While it hangs, callers block."""
 
@@ -108,16 +113,11 @@ class BreakableDisk:
         self._disk.remove(path)
         self.give(size)
 
-    def remove_tree(self, path: str) -> None:
-        size = 0
-        if not self.works:
-            size = sum(
-                os.path.getsize(os.path.join(folder, name))
-                for folder, _, names in os.walk(path)
-                for name in names
-            )
-        self._disk.remove_tree(path)
-        self.give(size)
+    def remove_tree(self, path: str, may_go_on: Callable[[], bool] = lambda: True) -> bool:
+        size = 0 if self.works else _size_of_tree(path)
+        is_gone = self._disk.remove_tree(path, may_go_on)
+        self.give(size and size - _size_of_tree(path))
+        return is_gone
 
     def sync_directory(self, path: str) -> None:
         self.wait()

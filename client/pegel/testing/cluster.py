@@ -72,7 +72,8 @@ class LocalCluster:
         brokers: number of nodes that are both broker and controller.
         arbiters: number of controller-only nodes; their ``client`` is empty.
         observers: number of broker-only nodes; their ``controller`` is empty.
-        data_dir: kept afterwards; without it, a temporary directory is used and removed.
+        data_dir: kept afterwards. Without it, a temporary directory is used and removed, and the
+            nodes wait for no real disk when they sync.
         settings: broker settings by Kafka's names, for every node.
         racks: assigned to the nodes in turn.
         sasl: clients must authenticate; ``credentials`` are those of the initial user.
@@ -108,6 +109,8 @@ class LocalCluster:
         self.ready_seconds = 0.0
         self.nodes: dict[int, NodeProcess] = {}
         self._own_directory = data_dir is None
+        # A measurement of the disk, or a test that cuts its power, clears this before the start.
+        self.skips_syncs = data_dir is None
         self.data_dir = Path(tempfile.mkdtemp(prefix="pegel-") if data_dir is None else data_dir)
         self._arguments = [
             "up",
@@ -121,7 +124,6 @@ class LocalCluster:
             log_level,
             "--log-format",
             log_format,
-            *self._node_options,
         ]
         self._log_format = log_format
         if arbiters:
@@ -162,7 +164,7 @@ class LocalCluster:
         Raises:
             ClusterError: with the output of the cluster.
         """
-        self._up = spawn(module_command("pegel", *self._arguments))
+        self._up = spawn(module_command("pegel", *self._arguments, *self._options()))
         ready = _ready_line(self._up)
         self.bootstrap, self.ready_seconds = ready["bootstrap"], ready["ready_seconds"]
         self.page = f"http://{ready['page']}/" if ready["page"] else ""
@@ -175,6 +177,9 @@ class LocalCluster:
                 node["http"],
                 self.data_dir / f"node-{node['id']}",
             )
+
+    def _options(self) -> list[str]:
+        return [*self._node_options, *["--throw-away"] * self.skips_syncs]
 
     @property
     def credentials(self) -> Scram512:
@@ -295,7 +300,7 @@ class LocalCluster:
                     str(node.data_dir / "node.log"),
                     "--log-format",
                     self._log_format,
-                    *self._node_options,
+                    *self._options(),
                 ],
             )
             # From here on there is a process to stop, whether or not it becomes ready.

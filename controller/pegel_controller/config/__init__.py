@@ -30,10 +30,11 @@ from pegel_controller.config.resolution import (
     group_configs,
     group_overrides,
     is_secret,
+    is_synced_topic,
     topic_value,
     value_now,
 )
-from pegel_controller.config.topic_keys import TOPIC_CONFIGS
+from pegel_controller.config.topic_keys import TOPIC_CONFIGS, syncs_each_write
 
 __all__ = [
     "BROKER_CONFIGS",
@@ -59,7 +60,9 @@ __all__ = [
     "group_configs",
     "group_overrides",
     "is_secret",
+    "is_synced_topic",
     "parse",
+    "syncs_each_write",
     "topic_value",
     "validate_broker_configs",
     "validate_group_configs",

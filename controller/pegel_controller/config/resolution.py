@@ -12,7 +12,7 @@ from pegel_controller.config.group_keys import GROUP_CONFIGS, limits
 from pegel_controller.config.keys import ConfigKey, Effect, default_value, recover
 from pegel_controller.config.kinds import ConfigType, Value, write
 from pegel_controller.config.listener_keys import broker_key, own_name
-from pegel_controller.config.topic_keys import TOPIC_CONFIGS
+from pegel_controller.config.topic_keys import TOPIC_CONFIGS, syncs_each_write
 from pegel_controller.metadata.group_configs import configs_of
 from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_TOPIC, MetadataImage
 
@@ -142,6 +142,12 @@ def topic_value(image: MetadataImage, topic: str, name: str, static: Mapping[str
     """One effective value; the controller needs it for every partition it elects a leader for."""
     overrides = image.configs.get((RESOURCE_TOPIC, topic), {})
     return _own_value(_places(image, static, None), overrides, TOPIC_CONFIGS[name])
+
+
+def is_synced_topic(image: MetadataImage, topic: str, static: Mapping[str, str]) -> bool:
+    """Whether the topic has every committed record on its replicas' disks."""
+    values = (topic_value(image, topic, n, static) for n in ("write.caching", "flush.messages"))
+    return syncs_each_write(*values)
 
 
 def effective_topic_config(

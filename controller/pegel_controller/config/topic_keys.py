@@ -75,9 +75,10 @@ TOPIC_CONFIGS = table([
     _topic("file.delete.delay.ms", _T.LONG, 60_000, "Delay before a file is deleted.",
            "log.segment.delete.delay.ms", 0, effect=Effect.IDLE,
            why="files are deleted at once, but reads that have begun can still finish"),
-    _topic("flush.messages", _T.LONG, LONG_MAX, "Sync after this many records; 1: every batch.",
+    _topic("flush.messages", _T.LONG, LONG_MAX,
+           "Sync after this many records, also with write.caching. Even acks=1 waits for it.",
            "log.flush.interval.messages", 1),
-    _topic("flush.ms", _T.LONG, LONG_MAX, "Sync at least this often.",
+    _topic("flush.ms", _T.LONG, LONG_MAX, "With write.caching: sync at least this often.",
            "log.flush.interval.ms", 0),
     _topic("follower.replication.throttled.replicas", _T.LIST, "",
            "Followers that follower.replication.throttled.rate applies to, each as "
@@ -151,4 +152,13 @@ TOPIC_CONFIGS = table([
     _topic("unclean.leader.election.enable", _T.BOOLEAN, "false",
            "If no other replica can lead, elect one that may lack acknowledged records.",
            "unclean.leader.election.enable"),
+    _topic("write.caching", _T.BOOLEAN, "false",
+           "Acknowledge acks=all, and serve consumers, once the in-sync replicas have a record in "
+           "their page caches. A power cut of all of them can then lose the record.",
+           "write.caching"),
 ])  # fmt: skip
+
+
+def syncs_each_write(write_caching: Value, flush_messages: Value) -> bool:
+    """Whether a topic with these two configs has every committed record on its replicas' disks."""
+    return not write_caching or flush_messages == 1

@@ -5,7 +5,7 @@ from dataclasses import replace
 from uuid import UUID
 
 from pegel.monitoring.reasons import Reason
-from pegel_controller.config import Value, topic_value, value_now
+from pegel_controller.config import Value, is_synced_topic, topic_value, value_now
 from pegel_controller.control.partitions import copy_change, election_inputs, next_partition
 from pegel_controller.control.successors import NO_HANDICAPS, Handicaps
 from pegel_controller.metadata.image import (
@@ -208,7 +208,7 @@ class ProposedState:
     def syncs_each_write(self, topic_id: UUID) -> bool:
         """Whether the topic's replicas may prove that a power cut has cost them nothing."""
         name = self._image.topics_by_id[topic_id].name
-        return topic_value(self._image, name, "flush.messages", self.static) == 1
+        return is_synced_topic(self._image, name, self.static)
 
     def is_damaged(self, key: PartitionKey, broker: int) -> bool:
         """Whether the broker has reported damage in its replica of this partition."""

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, fields, replace
 from operator import attrgetter, is_
 from uuid import UUID
 
+from pegel.monitoring.reasons import Reason
 from pegel.protocol.immutable import immutable
 from pegel_controller.metadata.extension import SHARED_STATE, ExtensionRecord, ExtensionState
 from pegel_controller.metadata.records import (
@@ -69,6 +70,9 @@ class PartitionState(Wire):
     `unclean_epochs`: the latest leader epochs whose leader came from outside ISR and ELR, and so
     may have given the offsets of committed records to new ones. `unclean_times_ms`: when each of
     these leaders was elected. An election has no time (-1) while it is only proposed.
+
+    `unproven_epoch`: the latest of these epochs whose leader gave no proof that it had synced all
+    committed records; -1 if there is none.
     """
 
     replicas: tuple[int, ...]
@@ -87,6 +91,7 @@ class PartitionState(Wire):
     is_last_known_empty: bool = False
     unclean_epochs: tuple[int, ...] = ()
     unclean_times_ms: tuple[int, ...] = field(default=(), compare=False)
+    unproven_epoch: int = -1
 
     def last_epoch_before_loss_since(self, wall_ms: int) -> int | None:
         """Like ``last_epoch_before_loss``, for records that the log had at this time."""
@@ -131,7 +136,10 @@ def changed_partition(
     """The partition after this change, whose entry has the time ``at_ms``."""
     moves = bool(r.replicas)
     unclean_epochs, unclean_times_ms = old.unclean_epochs, old.unclean_times_ms
+    unproven_epoch = old.unproven_epoch
     if r.leader_recovery_state and r.leader not in (NO_LEADER, *old.isr, *old.elr):
+        if r.reason != Reason.SYNCED_REPLICA_RETURNED:
+            unproven_epoch = r.leader_epoch
         unclean_epochs = (*unclean_epochs, r.leader_epoch)[-UNCLEAN_EPOCHS_MAX:]
         unclean_times_ms = (*unclean_times_ms, at_ms)[-UNCLEAN_EPOCHS_MAX:]
     return PartitionState(
@@ -151,6 +159,7 @@ def changed_partition(
         is_last_known_empty=r.is_last_known_empty,
         unclean_epochs=unclean_epochs,
         unclean_times_ms=unclean_times_ms,
+        unproven_epoch=unproven_epoch,
     )
 
 

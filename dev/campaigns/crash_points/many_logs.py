@@ -18,7 +18,7 @@ from pegel_broker.log.errors import LogError
 
 SYNCED, UNSYNCED = "synced", "unsynced"
 _SETTINGS = {"segment_bytes": 400, "index_interval_bytes": 100}
-_CONFIGS = {SYNCED: config(flush_messages=1, **_SETTINGS), UNSYNCED: config(**_SETTINGS)}
+_CONFIGS = {SYNCED: config(**_SETTINGS), UNSYNCED: config(write_caching=True, **_SETTINGS)}
 _PARTITIONS, _RECORDS, _TRUNCATED_AT = 2, 9, 3
 
 
@@ -54,7 +54,8 @@ class _History:
             raise OSError(errno.EIO, "the crash", path)
 
     def _acknowledge(self, log: PartitionLog) -> None:
-        self._acknowledged[log.topic, log.partition] = log.stored_offset
+        if log.state.truncation is None:
+            self._acknowledged[log.topic, log.partition] = log.stored_offset
 
     async def crashes(self) -> bool:
         manager = await self.harness.manager()

@@ -58,8 +58,7 @@ def crash_around_saves(seed: int, stride: int = 1) -> Tally:
 
 def _settings(seed: int):
     # Syncs for each batch move the recovery point past what has been saved.
-    flushes = {"flush_messages": 1} if seed % 2 else {}
-    return config(segment_bytes=1500, index_interval_bytes=100, **flushes)
+    return config(segment_bytes=1500, index_interval_bytes=100, write_caching=not seed % 2)
 
 
 async def _run_until(seed: int, stop: int) -> Harness | None:

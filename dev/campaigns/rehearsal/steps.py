@@ -111,7 +111,7 @@ class Operator:
 
 
 def install_a_new_cluster(operator: Operator) -> None:
-    operator.plan(*map(host_name, FIRST), "--sync", f"--package={operator.new}")
+    operator.plan(*map(host_name, FIRST), f"--package={operator.new}")
     assert "install there next" in operator.install(3, 3)
     assert "in sync" in operator.install(1, 2)
     assert operator.hosts.run(1, "pegel --version")[0] == 0

@@ -28,12 +28,12 @@ class Shape:
     """The kind of cluster that a seed has."""
 
     nodes: int = 3
-    flush_each: bool = False  # flush.messages=1: any node may lose power
+    write_caching: bool = False  # as the brokers' default; otherwise any node may lose power
     lag_ms: int = 4_000
     settings: dict[str, str] = field(default_factory=dict)
     drift: float = 0.0  # clock rates differ by up to this share
     latency: tuple[float, float] = (0.0001, 0.0006)
-    power_victim: int = 1  # without flush_each, the only node that may lose power
+    power_victim: int = 1  # with write_caching, the only node that may lose power
     racks: tuple[str, ...] = ()  # nodes get them in turn
 
 
@@ -81,8 +81,8 @@ class Cluster(Stage):
             "log.cleaner.dedupe.buffer.size": "200",
             **shape.settings,
         }
-        if shape.flush_each:  # internal topics too
-            settings["log.flush.interval.messages"] = "1"
+        if shape.write_caching:
+            settings["write.caching"] = "true"
         for n in ids:
             roles = frozenset({"broker", "controller"} if n in controllers else {"broker"})
             config = NodeConfig(
@@ -104,13 +104,13 @@ class Cluster(Stage):
 
     def may_lose_power(self, machine: NodeMachine) -> bool:
         """Without a sync for each batch, fewer than min.insync.replicas nodes may lose power."""
-        return self.shape.flush_each or machine.config.node_id == self.shape.power_victim
+        return not self.shape.write_caching or machine.config.node_id == self.shape.power_victim
 
     @property
     def may_lose_one_copy(self) -> bool:
         """Whether records in sync on only one node may be lost, with its disk or page cache."""
         return self.disks_replaced or (
-            not self.shape.flush_each and any(m.lost_power for m in self.nodes.values())
+            self.shape.write_caching and any(m.lost_power for m in self.nodes.values())
         )
 
     def fail(self, text: str) -> None:

@@ -59,7 +59,7 @@ class Table:
             "min.cleanable.dirty.ratio": "0.01",
             "min.insync.replicas": 2,
             "segment.ms": 500,
-            **common_config(self.cluster),
+            **common_config(),
         }
         await client.create_topic(TOPIC, partitions=1, replication=3, config=config)
 

@@ -16,7 +16,6 @@ from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
 from dev.simulation.cluster.site_clients import Teller, commit, committed, expect, read, start_with
 from dev.simulation.cluster.synced_writes import cut_power_in_a_disk_call
 from pegel.admin.types import ConfigResourceType
-from pegel_controller.config import LONG_MAX
 from pegel_controller.metadata.image import PartitionState
 
 PARTITIONS = 3
@@ -28,7 +27,7 @@ TOPICS = {
     "switched": (3, 2, False),
     "switched-pair": (2, 1, True),
 }
-# Seconds after which the brokers have followed a change of flush.messages.
+# Seconds after which the brokers have followed a change of write.caching.
 SETTLED = 1.0
 
 _Place = tuple[str, int]
@@ -46,7 +45,7 @@ class _History:
 
     def create_topics(self) -> None:
         for name, (replicas, minimum, is_synced) in TOPICS.items():
-            config = {"min.insync.replicas": minimum, "flush.messages": _flush_messages(is_synced)}
+            config = {"min.insync.replicas": minimum, "write.caching": not is_synced}
             create = self._site.client.admin.create_topic
             self._site.do(create(name, partitions=PARTITIONS, replication=replicas, config=config))
 
@@ -67,7 +66,7 @@ class _History:
 
     def switch(self, topic: str) -> None:
         is_synced = self._synced_since.pop(topic, None) is None
-        config = {"flush.messages": _flush_messages(is_synced)}
+        config = {"write.caching": not is_synced}
         self._site.do(self._site.client.admin.alter_config(ConfigResourceType.TOPIC, topic, config))
         if is_synced:
             self._synced_since[topic] = self._site.cluster.now
@@ -90,14 +89,10 @@ class _History:
                     self._site.cluster.fail(f"an elected replica lacks {lost[0]!r}: {why}")
 
 
-def _flush_messages(is_synced: bool) -> int:
-    return 1 if is_synced else LONG_MAX
-
-
 def one_host_stays_dead(site: DisasterSite) -> None:
     """The site syncs, except for some topics. A further node may have fallen behind before."""
     random, nodes = site.random, sorted(site.nodes)
-    start_with(site, {"log.flush.interval.messages": "1"})
+    start_with(site, {})
     history = _History(site)
     history.create_topics()
     commit(site, "billing", 1)

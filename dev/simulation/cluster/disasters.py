@@ -14,7 +14,13 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 
-from dev.simulation.cluster import dead_host, power_cuts, synced_writes, wrong_clocks
+from dev.simulation.cluster import (
+    dead_host,
+    journal_faults,
+    power_cuts,
+    synced_writes,
+    wrong_clocks,
+)
 from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite, is_ready
 from dev.simulation.cluster.lifecycle import run_scenario
@@ -248,6 +254,9 @@ DISASTERS: dict[str, tuple[int, Callable[[DisasterSite], None]]] = {
     "split-behind": (3, partial(wrong_clocks.clocks_are_split, sign=-1)),
     "power-in-syncs": (3, synced_writes.power_fails_during_syncs),
     "power-dead-host": (3, dead_host.one_host_stays_dead),
+    "journal-new-replica": (3, journal_faults.replica_is_made_again),
+    "journal-damaged": (3, journal_faults.journals_are_damaged),
+    "journal-other-release": (1, journal_faults.another_release_runs),
 }
 
 

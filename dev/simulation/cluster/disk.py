@@ -14,11 +14,9 @@ from typing import Any
 
 from dev.simulation.cluster.kernel import Scheduler, SimLoop
 from dev.support.disk_habits import DiskWithHabits
-from dev.support.memory_disk import FLUSHES, MemoryNode
+from dev.support.memory_disk import FLUSHES, SECTOR, MemoryNode
 from pegel.runtime.disk import DiskResult, SyncError
 from pegel_broker.node.storage_part import BOOT_ID_PATH
-
-SECTOR = 512
 
 HANGS = 1e9  # as ``SimDisk.slow``
 
@@ -92,6 +90,13 @@ class SimDisk(DiskWithHabits):
         node = self.files.get(path)
         if node is not None and len(node.data) > len(node.durable) and self.random.random() < 0.5:
             self._lost.append((node, len(node.durable), len(node.data)))
+
+    def on_overwritten(self, node: MemoryNode, start: int, end: int) -> None:
+        lost, self._lost = self._lost, []
+        for its_node, first, last in lost:
+            rest = [(first, min(last, start)), (max(first, end), last)]
+            parts = rest if its_node is node else [(first, last)]
+            self._lost += [(its_node, *part) for part in parts if part[0] < part[1]]
 
     # -- crashes
 

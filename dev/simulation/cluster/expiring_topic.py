@@ -20,8 +20,7 @@ from pegel.protocol.messages import produce as p
 
 async def create_expiring(cluster: Cluster, client: pegel.AsyncClient) -> None:
     config = draw_settings(Random(f"{cluster.seed}-settings")) | {"min.insync.replicas": 2}
-    if cluster.shape.flush_each:
-        config["flush.messages"] = 1
+    config["write.caching"] = cluster.shape.write_caching
     await client.create_topic(EXPIRING, partitions=1, replication=3, config=config)
 
 

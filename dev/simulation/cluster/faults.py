@@ -42,6 +42,7 @@ class FaultKind:
     is_of_site = False
     is_impairment = False
     is_of_names = False
+    is_of_journal = False
 
     def draw(self, r: Random, cluster: Cluster) -> Arguments:
         raise NotImplementedError
@@ -174,7 +175,7 @@ class PowerLoss(FaultKind):
     name, weight = "power", 1.5
 
     def draw(self, r: Random, cluster: Cluster) -> Arguments:
-        every = cluster.shape.flush_each and r.random() < 0.3
+        every = not cluster.shape.write_caching and r.random() < 0.3
         return {
             "node": "all" if every else node_choice(r, cluster),
             "torn": r.random() < 0.5,

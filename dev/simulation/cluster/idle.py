@@ -67,7 +67,7 @@ def check_full_follower(cluster: Cluster, advance: Advance) -> None:
 
 
 async def _create(cluster: Cluster, client: pegel.AsyncClient) -> None:
-    config = {"min.insync.replicas": 2, **common_config(cluster)}
+    config = {"min.insync.replicas": 2, **common_config()}
     await client.create_topic(TOPIC, partitions=1, replication=3, config=config)
     await _write(client, 2)
 

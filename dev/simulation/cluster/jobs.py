@@ -73,7 +73,7 @@ class Jobs:
         config = {
             "errors.deadletterqueue.group.enable": "true",
             "min.insync.replicas": 2,
-            **common_config(self.cluster),
+            **common_config(),
         }
         await client.create_topic(LETTERS, partitions=1, replication=3, config=config)
         settings = {

@@ -12,6 +12,7 @@ from dev.simulation.cluster.cluster import Cluster, Shape
 from dev.simulation.cluster.disk import HANGS
 from dev.simulation.cluster.faults import FAULTS, Fault, later
 from dev.simulation.cluster.impairments import NoMajority, SlowBroker
+from dev.simulation.cluster.journal_faults import AimedPowerLoss
 from dev.simulation.cluster.name_faults import StaleName, SwappedAddresses
 from dev.simulation.cluster.site_faults import LostMajority, RackFailure
 
@@ -24,6 +25,9 @@ IMPAIRED_SHARE = 0.12  # of the seeds also have each of the impairments
 # from ``WRONG_NAMES_FROM`` on have them too, for campaigns.
 NAMES_PERIOD, NAMES_REMAINDER = 29, 9
 WRONG_NAMES_FROM = 10**10
+# These seeds have the default settings, and power cuts that aim at the journal. So has a share of
+# the other seeds with the default settings.
+POWER_CUT_SEEDS, POWER_CUT_SHARE = range(4 * 10**9, 5 * 10**9), 0.2
 # By a seed's remainder: its fault of several nodes. No seed that once found a bug has these.
 SITE_PERIOD = 25
 SITE_FAULTS = {22: RackFailure.name, 24: LostMajority.name}
@@ -41,10 +45,10 @@ def site_fault(seed: int) -> str | None:
 
 def draw_shape(seed: int) -> Shape:
     r = Random(f"{seed}-shape")
-    flush = r.random() < 0.3
+    is_caching = 0.3 <= r.random() < 0.65 and seed not in POWER_CUT_SEEDS
     shape = Shape(
         nodes=r.choice((3, 3, 3, 3, 4, 5)),
-        flush_each=flush,
+        write_caching=is_caching,
         lag_ms=r.choice((1_000, 4_000, 10_000)),
         drift=r.choice((0.0, 0.0, 0.02, 0.04)),
         latency=r.choice(((0.00005, 0.0003), (0.0001, 0.002), (0.002, 0.02))),
@@ -63,7 +67,7 @@ def draw_faults(seed: int, cluster: Cluster) -> list[Fault]:
         name
         for name, kind in FAULTS.items()
         if not (kind.is_late or kind.is_latest or kind.is_of_site or kind.is_impairment)
-        and not kind.is_of_names
+        and not (kind.is_of_names or kind.is_of_journal)
     )
     chosen = r.sample(names, min(r.choice((1, 2, 3, 3, 5, 8)), len(names)))
     weights = [FAULTS[name].weight for name in chosen]
@@ -78,6 +82,7 @@ def draw_faults(seed: int, cluster: Cluster) -> list[Fault]:
         faults.append(Fault(round(at, 3), kind, FAULTS[kind].draw(r, cluster)))
     faults += [*_draw_late(seed, cluster), *_draw_latest(seed, cluster)]
     faults += [*_draw_impairments(seed, cluster), *_draw_wrong_names(seed, cluster)]
+    faults += _draw_power_cuts(seed, cluster)
     return sorted(_with_site_fault(seed, cluster, faults), key=lambda fault: fault.at)
 
 
@@ -128,6 +133,18 @@ def _draw_impairments(seed: int, cluster: Cluster) -> list[Fault]:
     ]
 
 
+def _draw_power_cuts(seed: int, cluster: Cluster) -> list[Fault]:
+    r, name = Random(f"{seed}-power-cuts"), AimedPowerLoss.name
+    if seed not in POWER_CUT_SEEDS and (
+        cluster.shape.write_caching or r.random() >= POWER_CUT_SHARE
+    ):
+        return []
+    return [
+        Fault(round(FAULTS_FROM + FAULTS_FOR * r.random(), 3), name, FAULTS[name].draw(r, cluster))
+        for _ in range(r.choice((2, 3, 5)))
+    ]
+
+
 def has_wrong_names(seed: int) -> bool:
     return seed % NAMES_PERIOD == NAMES_REMAINDER or seed >= WRONG_NAMES_FROM
 
@@ -164,6 +181,7 @@ def heal(cluster: Cluster) -> None:
     network.names.correct_all()
     for machine in cluster.nodes.values():
         machine.disk.crash_in, machine.disk.slow, machine.disk.failing = None, 0.0, False
+        machine.disk.fault = None
         machine.disk.free()
         if machine.disk.may_be_damaged:
             machine.replace_log_disk()

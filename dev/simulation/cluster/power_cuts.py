@@ -1,6 +1,7 @@
 """Histories in which all nodes lose power, and with it the ends of logs; see ``disasters``.
 
-The records that were not synced are gone. Whatever is written afterwards has to be read.
+The sites use ``write.caching``, so the newest records are gone. Whatever is written afterwards
+has to be read.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from contextlib import suppress
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
 from dev.simulation.cluster.machine import LOGS
 from dev.simulation.cluster.site_clients import (
+    CACHING,
     PLACE,
     Teller,
     commit,
@@ -63,7 +65,9 @@ def cut_power(
 
 
 def _start(site: DisasterSite) -> None:
-    start_with(site, {"transaction.state.log.segment.bytes": "1000000"})  # a roll would sync
+    start_with(
+        site, CACHING | {"transaction.state.log.segment.bytes": "1000000"}
+    )  # a roll would sync
 
 
 def _corrections(site: DisasterSite) -> int:
@@ -226,7 +230,7 @@ def sole_replica_returns_late(site: DisasterSite) -> None:
     commit(site, "billing", 0)
     partitions = site.cluster.image().topics_by_name["__consumer_offsets"].partitions
     late = min(site.nodes.keys() - partitions[partition_for("billing", len(partitions))].replicas)
-    site.do(site.client.admin.create_topic("sole", assignment={0: [late]}))
+    site.do(site.client.admin.create_topic("sole", assignment={0: [late]}, config=CACHING))
     place = TopicPartition("sole", 0)
     site.do(site.client.send("sole", b"kept"))
     write_back(site)
@@ -242,10 +246,11 @@ def sole_replica_returns_late(site: DisasterSite) -> None:
 
 
 def only_the_topic_is_synced(site: DisasterSite) -> None:
-    """With flush.messages=1 on the topic alone, an open transaction survives and is committed."""
+    """If the topic alone is synced, an open transaction survives and is committed."""
     _start(site)
     teller = Teller(site, "bank", 600.0)
-    site.do(site.client.admin.alter_config(ConfigResourceType.TOPIC, TOPIC, {"flush.messages": 1}))
+    synced = {"write.caching": "false"}
+    site.do(site.client.admin.alter_config(ConfigResourceType.TOPIC, TOPIC, synced))
     site.wait(0.5)
     write_back(site)
     teller.write(b"earlier", commits=True)

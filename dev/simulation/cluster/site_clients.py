@@ -13,6 +13,9 @@ PLACE = TopicPartition(TOPIC, 0)
 QUIET = 2.0
 
 
+CACHING = {"write.caching": "true"}
+
+
 def start_with(site: DisasterSite, settings: dict[str, str]) -> None:
     """Start all nodes with these settings. Each has a replica of the topic."""
     for machine in site.nodes.values():

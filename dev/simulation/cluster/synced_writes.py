@@ -10,12 +10,15 @@ import asyncio
 import itertools
 from collections import defaultdict
 from contextlib import suppress
+from unittest.mock import patch
 
 import pegel
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
 from dev.simulation.cluster.machine import LOGS, NodeMachine
-from dev.simulation.cluster.site_clients import start_with
-from pegel_broker.log.checkpoint_files import CLEAN_SHUTDOWN_FILE
+from dev.simulation.cluster.site_clients import CACHING, start_with
+from pegel_broker.log.checkpoint_files import CLEAN_SHUTDOWN_FILE, JOURNAL_FILES
+from pegel_broker.log.journal import journal
+from pegel_broker.log.journal.format import BLOCK, Entry, decode_head, read_entries
 
 SYNCED, PARTITIONS = "payments", 8
 _SAVED_SUFFIXES = (".log", ".index", ".timeindex", ".snapshot")
@@ -58,14 +61,21 @@ class _Writes:
 
 
 def _synced_bytes(machine: NodeMachine, partition: int) -> bytes:
+    """Return the bytes of the partition's segments and of the journal that are on the disk."""
     folder, files = f"{LOGS}/{SYNCED}-{partition}/", machine.disk.files.items()
-    return b"".join(f.durable for p, f in files if p.startswith(folder) and p.endswith(".log"))
+    found = [f.durable for p, f in files if p.startswith(folder) and p.endswith(".log")]
+    for path, file in files:
+        if path.endswith(JOURNAL_FILES) and (lap := decode_head(file.durable)) is not None:
+            entries = read_entries(file.durable, lap)
+            found += [bytes(entry.batches) for entry in entries if isinstance(entry, Entry)]
+    return b"".join(found)
 
 
+@patch.object(journal, "FILE_BYTES_MAX", 16 * BLOCK)  # so that checkpoints are frequent
 def power_fails_during_syncs(site: DisasterSite) -> None:
     """Twice, so that the second cut hits logs that were recovered and truncated."""
-    start_with(site, {})
-    settings = {"flush.messages": "1", "min.insync.replicas": "2"}
+    start_with(site, CACHING)
+    settings = {"write.caching": "false", "min.insync.replicas": "2"}
     site.do(
         site.client.admin.create_topic(
             SYNCED, partitions=PARTITIONS, replication=3, config=settings

@@ -9,6 +9,8 @@ from unittest.mock import patch
 
 from pegel_broker.coordinator.runtime import replaying, replica_log, steps
 from pegel_broker.log.directory import checkpointing, save_turns
+from pegel_broker.log.journal import journal
+from pegel_broker.log.journal.format import BLOCK
 from pegel_broker.log.loading import epoch_check
 from pegel_broker.log.producers import replay
 from pegel_broker.log.read import timestamp_lookup
@@ -40,6 +42,7 @@ def small_thresholds(seed: int) -> Iterator[None]:
         (metadata_feed, "MAX_FETCHED", random.choice((3, 250))),
         (metadata_feed, "MAX_HISTORY", 20),
         (outbox, "COMMITTED_MAX", random.choice((1, 4))),
+        (journal, "FILE_BYTES_MAX", random.choice((4, 16, 64)) * BLOCK),
     )
     with ExitStack() as patched:
         for module, name, value in values if random.random() < 0.75 else ():

@@ -49,8 +49,6 @@ class Copying:
     async def prepare(self, client: pegel.AsyncClient) -> None:
         """Create topics, including those of the coordinators, that lose nothing with one disk."""
         config: dict[str, int] = {"min.insync.replicas": 2, "message.timestamp.after.max.ms": 2**62}
-        if self.cluster.shape.flush_each:
-            config["flush.messages"] = 1
         await client.create_topic(OUT, partitions=OUT_PARTITIONS, replication=3, config=config)
         async with client.producer(transactional_id="first"):  # creates the coordinator's topic
             pass

@@ -40,17 +40,14 @@ def workload(chance: float) -> Callable[[Work], Work]:
     return register
 
 
-def common_config(cluster: Cluster) -> dict[str, int]:
+def common_config() -> dict[str, int]:
     """What all topics of a run have."""
     # Clocks jump by hours here, and limits on their difference are not what is tested.
-    config: dict[str, int] = {"message.timestamp.after.max.ms": 2**62}
-    if cluster.shape.flush_each:
-        config["flush.messages"] = 1
-    return config
+    return {"message.timestamp.after.max.ms": 2**62}
 
 
 async def make_topics(cluster: Cluster, client: pegel.AsyncClient) -> None:
-    config = common_config(cluster)
+    config = common_config()
     await client.create_topic(
         MAIN, partitions=PARTITIONS, replication=3, config={"min.insync.replicas": 2, **config}
     )

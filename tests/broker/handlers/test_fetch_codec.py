@@ -33,7 +33,7 @@ NEWEST_KNOWN_VERSION = 18
 KNOWN_FIELDS = {
     f.FetchTopic: "topic topic_id partitions",
     f.FetchPartition: "partition current_leader_epoch fetch_offset last_fetched_epoch "
-    "log_start_offset partition_max_bytes replica_directory_id high_watermark",
+    "log_start_offset partition_max_bytes replica_directory_id high_watermark stored_offset",
     f.FetchableTopicResponse: "topic topic_id partitions",
     f.PartitionData: "partition_index error_code high_watermark last_stable_offset "
     "log_start_offset diverging_epoch current_leader snapshot_id aborted_transactions "

@@ -31,10 +31,10 @@ def quick_disk(monkeypatch):
 
 
 def _append(log: PartitionLog, size: int = 10) -> int:
-    """The flushed offset right after an append whose client waits."""
+    """The offset that acks=1 has reached right after an append whose client waits."""
     log.append_as_leader(batch(size=size), 0, NOW)
     log.write_at_once()
-    return log.stored_offset
+    return log.acks_one_offset
 
 
 async def _logs(harness: Harness, count: int, **settings: int) -> list[PartitionLog]:
@@ -78,11 +78,11 @@ async def test_queued_writes_come_first() -> None:
     assert bytes(harness.disk.files[path].data) == await read_all(log)
 
 
-async def test_writes_that_need_a_sync_are_left_to_the_queue() -> None:
-    log = await _log(Harness(), flush_messages=2)
+async def test_with_flush_messages_even_acks_one_waits_for_the_sync() -> None:
+    log = await _log(Harness(), flush_messages=1)
     assert _append(log) == 1
     await settle(log)
-    assert log.recovery_point >= 2
+    assert log.state.durable_offset >= 2
 
 
 async def test_after_a_slow_write_the_queue_takes_over(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -129,7 +129,7 @@ async def test_many_logs_are_written_together_until_that_takes_long(
     for log in logs:
         log.append_as_leader(batch(size=5000), 0, NOW)
     logs[0].write_at_once()
-    assert {log.stored_offset for log in logs} == {written}
+    assert {log.acks_one_offset for log in logs} == {written}
     for log in logs:
         await settle(log)
         assert bytes(harness.disk.files[log.segments[0].path()].data) == await read_all(log)
@@ -142,7 +142,7 @@ async def test_small_writes_that_exceed_a_limit_together_are_left_to_the_queue(c
         for log in together:
             log.append_as_leader(batch(size=size), 0, NOW)
         logs[-1].write_at_once()
-        assert logs[-1].stored_offset == 2
+        assert logs[-1].acks_one_offset == 2
     await settle(logs[-1])
     assert logs[-1].stored_offset == 3
 

@@ -282,7 +282,6 @@ async def test_a_segment_that_was_closed_just_before_a_crash_is_compacted(
     manager = await _manager(h)
     log = manager.get("t", 0)
     log.high_watermark = log.log_end_offset
-    assert log.recovery_point == 0
     async with asyncio.timeout(60):
         while not await Cleaner(h.world, manager).clean_dirtiest():
             await asyncio.sleep(0)

@@ -448,7 +448,7 @@ async def test_a_truncation_during_a_step_cancels_the_pass() -> None:
 async def test_the_lost_end_of_a_segment_is_not_a_gap() -> None:
     """After a power failure the log ends there, and fetches the missing records from the leader."""
     h = Harness()
-    log, _ = await _log(h, _compacted())
+    log, _ = await _log(h, _compacted(**{"write.caching": True}))
     await _put(log, 12)
     second = log.segments[1].base_offset
     h.kill()

@@ -8,6 +8,7 @@ import pytest
 from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, drain, read_all, settle
 from dev.support.memory_disk import MemoryDisk
 from dev.support.tiers import quick_first
+from pegel_broker.log.journal.files import remove_journal
 from pegel_broker.log.manager import copy_check
 
 SETTINGS = config(segment_bytes=600, index_interval_bytes=100)
@@ -30,6 +31,7 @@ class Source:
             await settle(self.log)
         self.log.high_watermark = self.log.log_end_offset
         await self.log.flush()
+        self.log.sync_segments(lambda: None)
         await drain(20)
         self.log.checkpoints.mark_all()
         self.log.checkpoints.write_checkpoints()
@@ -86,6 +88,7 @@ async def test_a_slow_copy_serves_a_prefix_and_goes_on(seed):
 async def test_only_a_copy_may_end_before_its_checkpoints(caplog):
     source = await Source().start()
     source.harness.kill()
+    remove_journal(source.disk, PATH)  # It would restore the last batch.
     del source.disk.files[source.log.segments[-1].path()].data[-1:]
     assert (await Harness(disk=source.copy(MemoryDisk())).manager()).get("t", 0).offline is None
     assert "records_missing partition=t-0" in caplog.text

@@ -6,12 +6,11 @@ import os
 
 import pytest
 
-from dev.support.logs import NOW, TOPIC_ID, Harness, batch, config, drain, settle
+from dev.support.logs import NOW, SYNC_QUEUES, TOPIC_ID, Harness, batch, config, drain, settle
 from pegel.runtime.disk import RealDisk, ThreadDiskQueue
 from pegel.runtime.disk_progress import SLOWEST_RATE
 from pegel.runtime.disk_watch import WatchedQueue
 from pegel_broker.log.compaction.cleaner import Cleaner
-from pegel_broker.log.directory.append_syncs import QUEUES
 
 
 async def started(settings=None):
@@ -33,10 +32,12 @@ async def started(settings=None):
         (["log-background"], lambda _, log: log.checkpoints.write_checkpoints()),
         (["log-background"], lambda manager, _: manager.delete("t", 0)),
         (["log-write", "log-background"], lambda _, log: log.truncate_to(0)),
+        (["log-bulk-sync"], lambda _, log: log.roll(NOW)),
+        (["log-bulk-files"], lambda manager, _: manager.delete("t", 0)),
         (["log-write"], lambda _, log: log.roll(NOW)),
-        (QUEUES, lambda _, log: log.flush()),
+        (SYNC_QUEUES, lambda _, log: log.append_as_leader(batch(), 0, NOW)),
     ],
-    ids=["creation", "checkpoint", "deletion", "truncation", "roll", "sync"],
+    ids=["creation", "checkpoint", "deletion", "truncation", "save", "removal", "roll", "sync"],
 )
 async def test_an_operation_that_hangs_is_a_stall_in_each_queue(queues, work):
     harness, now, manager, log = await started()
@@ -96,7 +97,9 @@ async def test_a_write_that_keeps_lacking_a_file_descriptor_is_a_stall():
 
 
 async def test_a_large_save_gets_the_time_that_a_slow_disk_needs():
-    harness, now, manager, log = await started(config(max_message_bytes=30_000_000))
+    harness, now, manager, log = await started(
+        config(max_message_bytes=30_000_000, write_caching=True)
+    )
     log.append_as_leader(batch(size=10 * SLOWEST_RATE), 0, NOW)
     await settle(log)
     stalls = []

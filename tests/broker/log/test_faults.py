@@ -40,9 +40,10 @@ def _fail_on(call: str, suffix: str = ".log"):  # type: ignore[no-untyped-def]
     return fault
 
 
-async def test_after_a_failed_sync_the_log_directory_is_offline() -> None:
+@pytest.mark.parametrize(("file", "size"), [("journal.a", 10), (".log", 300_000)])
+async def test_after_a_failed_sync_the_log_directory_is_offline(file: str, size: int) -> None:
     harness = Harness()
-    manager = await harness.manager(config(flush_messages=1))
+    manager = await harness.manager()
     gone: list[str] = []
     manager.on_directory_offline = lambda path, _reason: gone.append(path)
     logs = [manager.create("t", n, TOPIC_ID) for n in range(2)]
@@ -51,8 +52,8 @@ async def test_after_a_failed_sync_the_log_directory_is_offline() -> None:
         log.on_offline = lambda log, _reason: reasons.append(log.partition)
         log.append_as_leader(batch(), 0, NOW)
         await settle(log)
-    harness.disk.fault = _fail_on("sync")
-    logs[0].append_as_leader(batch(), 0, NOW)
+    harness.disk.fault = _fail_on("sync", file)
+    logs[0].append_as_leader(batch(size=size), 0, NOW)
     await drain()
     assert gone == [PATH]
     assert reasons == [0, 1]
@@ -95,6 +96,7 @@ async def test_one_sync_covers_many_appends() -> None:
     harness = Harness()
     manager = await harness.manager(config(flush_messages=1))
     log = manager.create("t", 0, TOPIC_ID)
+    log.append_as_leader(batch(), 0, NOW)  # This creates the journal.
     await drain()
     queue = harness.queues.named("log-write")
     queue.hold()
@@ -105,7 +107,7 @@ async def test_one_sync_covers_many_appends() -> None:
         log.append_as_leader(batch(), 0, NOW)
     queue.release()
     await settle(log)
-    assert log.stored_offset == 101
+    assert log.stored_offset == 102
     assert harness.disk.calls["sync"] - before[0] == 2
     assert harness.disk.calls["append"] - before[1] == 2
     await manager.close()
@@ -158,7 +160,7 @@ async def test_a_hung_disk_without_writes_is_detected_by_its_reads() -> None:
 
 async def test_flush_messages_and_flush_ms() -> None:
     harness = Harness()
-    manager = await harness.manager(config(flush_messages=10))
+    manager = await harness.manager(config(write_caching=True, flush_messages=10))
     log = manager.create("t", 0, TOPIC_ID)
     await drain()
     calls, sync = [], ("sync", log.segments[0].path())
@@ -171,7 +173,7 @@ async def test_flush_messages_and_flush_ms() -> None:
     await settle(log)
     assert calls.count(sync) == 1
     assert log.recovery_point == 10
-    log.update_config(config(flush_ms=1))
+    log.update_config(config(write_caching=True, flush_ms=1))
     log.append_as_leader(batch(), 0, NOW)
     await settle(log)
     while log.recovery_point < 11:
@@ -305,8 +307,9 @@ async def test_a_corrupt_log_does_not_keep_other_batches_in_memory() -> None:
         bad.append_as_leader(batch(size=1_000_000), 0, NOW)
         await drain(5)
     resumed: list[bool] = []
-    assert manager.await_room(lambda: resumed.append(True))
+    assert good.await_room(lambda: resumed.append(True))
     bad.fail("damaged")
+    await drain(1)
     assert resumed, "what is never written takes room"
     queue.release()
     for _ in range(12):

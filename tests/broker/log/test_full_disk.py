@@ -26,6 +26,7 @@ from pegel.runtime.disk_retry import TEMPORARY
 from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
 from pegel.runtime.steps import at_once
 from pegel_broker.log import LogError, LogManager, PartitionLog
+from pegel_broker.log.checkpoint_files import JOURNAL_FILES
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.errors import NoRoomError
 from pegel_broker.log.open_files import OpenFiles
@@ -254,7 +255,7 @@ async def test_a_sync_that_fails_for_lack_of_space_is_a_failed_disk() -> None:
     await drain()
 
     def fault(call: str, path: str) -> None:
-        if call == "sync" and path.endswith(".log"):
+        if call == "sync" and path.endswith("journal.a"):
             raise SyncError(errno.ENOSPC, "No space left on device")
 
     harness.disk.fault = fault
@@ -277,7 +278,7 @@ async def test_there_can_be_more_logs_than_open_files() -> None:
     for log in logs:
         log._writer.drop_cached(0)
         assert len(await read_all(log)) == 3 * len(batch())
-    assert harness.disk.open_files <= files.writers + files.readers <= 32
+    assert harness.disk.open_files <= files.writers + files.readers + len(JOURNAL_FILES) <= 32
     await manager.close()
     assert harness.disk.open_files == 0
 
@@ -336,7 +337,7 @@ async def outrun_saves(
     manager.directories[0].space.look()
     await drain()
     harness.queues.named("log-background").hold()
-    while log.size_bytes < 400_000 and not manager.await_room(lambda: resumed.append(True)):
+    while log.size_bytes < 400_000 and not log.await_room(lambda: resumed.append(True)):
         log.append_as_leader(batch(size=10_000), 0, NOW)
         await drain()
     return manager, log
@@ -351,7 +352,7 @@ async def test_producers_wait_for_slow_saves_before_a_small_disk_is_full() -> No
     harness.queues.named("log-background").release()
     await until(lambda: resumed)
     await settle(log)
-    assert not manager.await_room(resumed.clear)
+    assert not log.await_room(resumed.clear)
     await manager.close()
 
 
@@ -369,7 +370,7 @@ async def test_producers_that_wait_for_saves_learn_that_the_disk_is_full() -> No
     use_up(harness)
     harness.queues.named("log-background").release()
     await until(lambda: resumed)
-    assert not manager.await_room(resumed.clear)
+    assert not log.await_room(resumed.clear)
     with pytest.raises(NoRoomError):
         log.append_as_leader(batch(), 0, NOW)
     harness.disk.capacity = None
@@ -387,7 +388,7 @@ async def test_producers_do_not_wait_for_saves_that_a_busy_file_blocks() -> None
     harness.queues.named("log-background").release()
     await until(lambda: resumed)
     assert manager.directories[0].space.waiting_queues
-    assert not manager.await_room(resumed.clear)
+    assert not log.await_room(resumed.clear)
     log.append_as_leader(batch(), 0, NOW)
     harness.disk.fault = None
     await manager.close()

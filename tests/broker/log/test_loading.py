@@ -14,6 +14,7 @@ from pegel_broker.log.checkpoint_files import (
     segment_name,
 )
 from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.journal.replay import JournaledBatches
 from pegel_broker.log.loading.load import LoadedLog, LoadOptions, load_log
 from pegel_broker.log.phases import run_all
 from pegel_broker.log.progress import LoadProgress
@@ -52,7 +53,9 @@ def segments_on(disk: MemoryDisk) -> dict[int, bytes]:
 
 
 def load(disk: MemoryDisk, *, clean: bool = False, **options) -> LoadedLog:
-    phases = load_log(disk, FOLDER, LoadOptions(clean, now_ms=NOW, **options), LoadProgress())
+    load_options = LoadOptions(clean, now_ms=NOW, **options)
+    nothing = JournaledBatches(FOLDER, b"", (), was_kept=False)
+    phases = load_log(disk, FOLDER, load_options, LoadProgress(), nothing)
     [loaded] = run_all(disk, [phases])
     found = {
         one.base_offset: (one.size, one.written, one.created_ms) for one in loaded.contents.segments
@@ -71,10 +74,10 @@ def damage(disk: MemoryDisk, **options) -> tuple[str, int]:
 
 def test_checkpoints_are_limited_to_the_log():
     disk = disk_with(WHOLE)
-    for clean, recovery_point in (False, 1), (True, 6):
+    for clean in False, True:
         offsets = {"log_start_offset": 1, "high_watermark": 9, "cleaned_offset": 2}
         loaded = load(disk, clean=clean, page_cache_lost=True, **offsets)
-        assert (loaded.log_start_offset, loaded.recovery_point) == (1, recovery_point)
+        assert (loaded.log_start_offset, loaded.recovery_point) == (1, 6)
         assert (loaded.high_watermark, loaded.cleaned_offset) == (6, 2)
         assert (list(loaded.epochs.entries()), loaded.epochs.dirty) == (
             [(0, 1), (1, 2), (2, 4)],

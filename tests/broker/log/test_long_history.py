@@ -182,7 +182,8 @@ def test_a_log_without_saves_is_read_once_in_linear_time_and_then_saved():
         with counted() as cost:
             _, again = await reopen(harness.disk)
         assert again.state.aborted == log.state.aborted
-        assert cost.bytes < 1.5 * log.size_bytes  # markers are read a second time
+        # The unsynced bytes are read once more to be written again, and the markers a third time.
+        assert cost.bytes < 2.5 * log.size_bytes
         await drain()
         assert again.recovery_point == log.log_end_offset
         return cost

@@ -136,16 +136,26 @@ def test_only_folders_that_a_broker_renamed_are_removed_or_reported(disk):
     ]
 
 
+def start_and_watch(disk):
+    """Also return the folders of the logs that the start has taken for unsynced."""
+    calls = []
+    disk.fault = lambda *call: calls.append(call)
+    opened = start(disk)
+    written = [path for call, path in calls if call == "write_at" and path.endswith(".log")]
+    return opened, sorted({path.rpartition("/")[0] for path in written})
+
+
 def test_a_checkpoint_applies_only_to_the_log_that_it_names(disk):
     checkpoint(disk, files.LOG_START_FILE, t=1)
     checkpoint(disk, files.CLEANER_FILE, t=2)
-    checkpoint(disk, files.RECOVERY_POINT_FILE, t=3)
+    checkpoint(disk, files.RECOVERY_POINT_FILE, t=4)
     checkpoint(disk, files.HIGH_WATERMARK_FILE, t=4, gone=1)
-    opened = start(disk)
+    opened, rewritten = start_and_watch(disk)
+    assert rewritten == [opened.logs[1].folder]
     assert [
-        (log.log_start_offset, log.cleaned_offset, log.recovery_point, log.high_watermark)
+        (log.log_start_offset, log.cleaned_offset, log.high_watermark)
         for log in (found.loaded for found in opened.logs)
-    ] == [(1, 2, 3, 4), (0, 0, 0, 0)]
+    ] == [(1, 2, 4), (0, 0, 0)]
     assert opened.checkpointed == {("t", 0), ("gone", 0)}
 
 
@@ -174,9 +184,9 @@ def test_without_a_power_cut_committed_records_are_not_cut_off(disk, clean):
 
 def test_a_clean_shutdown_counts_once_and_not_for_logs_that_were_offline(disk):
     disk.write_file(MARK, files.encode_clean_shutdown(3, [("t", 0)]))
-    opened = start(disk)
+    opened, rewritten = start_and_watch(disk)
     assert (opened.clean, opened.broker_epoch) == (True, 3)
-    assert [log.loaded.recovery_point for log in opened.logs] == [0, 4]
+    assert rewritten == [opened.logs[0].folder]
     disk.crash()
     assert not start(disk).clean
 

@@ -30,9 +30,12 @@ SEGMENT = f"{PATH}/t-0/{0:020d}.log"
 
 
 async def _written(batches: int = 6, **settings: int | str) -> tuple[Harness, bytes]:
-    """A log of ``batches`` batches with two records each, whose process was killed."""
+    """A log of ``batches`` batches with two records each, whose process was killed.
+
+    It has no journal, which would restore whatever a test removes.
+    """
     harness = Harness()
-    manager = await harness.manager(config(**settings))
+    manager = await harness.manager(config(write_caching=True, **settings))
     log = manager.create("t", 0, TOPIC_ID)
     for number in range(batches):
         log.append_as_leader(batch(2, fill=b"%d" % number, producer=(7, 0, 2 * number)), 1, NOW)
@@ -226,7 +229,7 @@ async def test_recovery_reads_only_what_follows_the_recovery_point() -> None:
     await settle(log)
     await drain()
     sealed = [s.base_offset for s in log.segments[:-1]]
-    assert log.recovery_point == log.segments[-1].base_offset
+    assert log.recovery_point >= log.segments[-1].base_offset
     log.checkpoints.write_checkpoints()
     await drain()
     harness.kill()

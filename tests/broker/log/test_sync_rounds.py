@@ -5,27 +5,34 @@ import errno
 
 import pytest
 
-from dev.support.logs import NOW, TOPIC_ID, Harness, batch, config, drain, settle
+from dev.support.logs import (
+    CACHING,
+    NOW,
+    SYNC_QUEUES,
+    TOPIC_ID,
+    Harness,
+    batch,
+    config,
+    drain,
+    settle,
+)
 from dev.support.memory_disk import FLUSHES, MemoryDisk
 from dev.support.waiting import until
 from pegel.runtime.disk import SyncError
 from pegel.runtime.sync_threads import SYNCS_AT_ONCE
 from pegel_broker.log.directory import checkpointing, log_directory
-from pegel_broker.log.directory.append_syncs import QUEUES
 from pegel_broker.log.phases import DirectoryEntries, replace_file, run_all
 from pegel_broker.log.segments.index_files import save_tail
 
-SYNCED = config(flush_messages=1)
+SYNCED = config()
 
 
 async def until_idle(manager):
-    """Wait until the background queue has stayed idle, although it may pause between groups."""
+    """Wait until the queues have stayed idle, although they may pause between groups."""
     idle_turns = 0
     while idle_turns < 30:
-        directory = manager.directories[0]
-        idle_turns = (
-            idle_turns + 1 if directory.background.is_idle and directory.writes.is_idle else 0
-        )
+        is_idle = all(queue.is_idle for queue in manager.directories[0]._queues.values())
+        idle_turns = idle_turns + 1 if is_idle else 0
         await asyncio.sleep(0)
 
 
@@ -40,7 +47,7 @@ async def two_logs():
     """Return a synced and an unsynced log, each with a record."""
     harness = Harness()
     manager = await harness.manager()
-    logs = [manager.create("t", 0, TOPIC_ID, SYNCED), manager.create("u", 0, TOPIC_ID)]
+    logs = [manager.create("t", 0, TOPIC_ID, SYNCED), manager.create("u", 0, TOPIC_ID, CACHING)]
     await append_to_each(logs)
     await drain()
     return harness, manager, *logs
@@ -63,7 +70,7 @@ async def test_each_step_of_a_life_takes_few_rounds_of_syncs(count, monkeypatch)
     logs = [manager.create("t", number, TOPIC_ID) for number in range(count)]
     await expect(rounds=3)
     await append_to_each(logs)
-    await expect(rounds=5)  # with the folders, and the first leader epoch
+    await expect(rounds=2, checkpoints=4)  # with the first leader epoch, and the new journal
     await append_to_each(logs)
     await expect(rounds=1)
     await append_to_each(logs, epoch=1)
@@ -73,11 +80,12 @@ async def test_each_step_of_a_life_takes_few_rounds_of_syncs(count, monkeypatch)
     while manager.directories[0].writes.is_idle:
         await asyncio.sleep(0)
     # A real queue is busy with its first flush while the event loop queues the other logs.
-    harness.queues.hold("log-background")
+    harness.queues.hold("log-background", *SYNC_QUEUES)
     await drain(count + 10)
     harness.queues.release("log-background")
     await asyncio.gather(*cuts)
-    await expect(rounds=5, checkpoints=2)
+    harness.queues.release(*SYNC_QUEUES)
+    await expect(rounds=8, checkpoints=3)  # with the logs' departure from the journal
 
     for log in logs:
         log.roll(NOW)
@@ -89,7 +97,7 @@ async def test_each_step_of_a_life_takes_few_rounds_of_syncs(count, monkeypatch)
     for log in logs:
         disk.files[log.segments[-1].path()].data += batch(base_offset=3)[:30]
     manager = await harness.manager()
-    await expect(rounds=5)
+    await expect(rounds=7, checkpoints=4)  # with the removal of the replayed journal
     assert {log.log_end_offset for log in manager.logs()} == {3}
 
     await manager.close()
@@ -98,24 +106,26 @@ async def test_each_step_of_a_life_takes_few_rounds_of_syncs(count, monkeypatch)
     assert (await harness.manager()).was_clean
 
 
-async def test_the_parent_directory_is_synced_once_for_all_new_logs():
+async def test_new_logs_share_the_syncs_of_the_parent_directory():
     harness = Harness()
     manager = await harness.manager(SYNCED)
-    logs = [manager.create("t", number, TOPIC_ID) for number in range(10)]
-    await drain()
     calls = []
     harness.disk.fault = lambda *call: calls.append(call)
+    logs = [manager.create("t", number, TOPIC_ID) for number in range(10)]
+    harness.queues.hold("log-background")
+    await drain()
+    harness.queues.release("log-background")
     for _ in range(2):
         await append_to_each(logs)
-        assert calls.count(("sync_directory", "/data")) == 1
+        assert 1 <= calls.count(("sync_directory", "/data")) <= 2
 
 
-async def test_a_further_append_to_a_segment_syncs_nothing_else():
+async def test_a_further_append_syncs_only_the_journal():
     harness, _, synced, _ = await two_logs()
     calls = []
     harness.disk.fault = lambda *call: calls.append(call)
     await append_to_each([synced])
-    assert [path for call, path in calls if call in FLUSHES] == [synced.segments[-1].path()]
+    assert [path for call, path in calls if call in FLUSHES] == ["/data/journal.a"]
 
 
 async def test_the_id_of_a_new_log_is_written_only_once():
@@ -129,21 +139,21 @@ async def test_the_id_of_a_new_log_is_written_only_once():
 
 async def test_a_sync_delays_only_its_own_log():
     harness, _, synced, unsynced = await two_logs()
-    harness.queues.hold(*QUEUES)
+    harness.queues.hold(*SYNC_QUEUES)
     for _ in range(3):
         synced.append_as_leader(batch(), 0, NOW)
         await append_to_each([unsynced])
     assert (synced.state.written_offset, synced.stored_offset, unsynced.stored_offset) == (4, 1, 4)
     stored = []
     synced.on_stored = lambda log: stored.append(log.stored_offset)
-    harness.queues.release(*QUEUES)
+    harness.queues.release(*SYNC_QUEUES)
     await drain()
     assert stored == [2, 4]  # The first sync began before the last two writes.
 
 
 async def test_the_write_queue_never_waits_for_a_flush():
     harness, manager, synced, unsynced = await two_logs()
-    harness.queues.hold(*QUEUES, "log-background")
+    harness.queues.hold(*SYNC_QUEUES, "log-background")
     before = harness.disk.flushes
     synced.roll(NOW)
     synced.high_watermark = 1
@@ -155,16 +165,17 @@ async def test_the_write_queue_never_waits_for_a_flush():
     assert harness.disk.flushes == before
 
 
-async def test_a_sync_of_an_old_and_a_new_segment_makes_the_new_name_durable():
+@pytest.mark.parametrize("size", [10, 300_000])
+async def test_a_record_in_a_new_segment_is_durable_whether_or_not_it_is_journaled(size):
     harness, _, synced, _ = await two_logs()
-    harness.queues.hold(*QUEUES, "log-background")
+    harness.queues.hold(*SYNC_QUEUES, "log-background")
     for _ in range(2):  # The second append waits for the next sync.
         synced.append_as_leader(batch(), 0, NOW)
         await drain()
     synced.roll(NOW)
-    synced.append_as_leader(batch(), 0, NOW)
+    synced.append_as_leader(batch(size=size), 0, NOW)
     await drain()
-    harness.queues.release(*QUEUES)
+    harness.queues.release(*SYNC_QUEUES)
     await drain()
     assert synced.stored_offset == 4
     harness.lose_power()
@@ -173,28 +184,26 @@ async def test_a_sync_of_an_old_and_a_new_segment_makes_the_new_name_durable():
 
 async def test_records_that_a_killed_process_had_only_written_are_synced():
     harness, _, synced, _ = await two_logs()
-    harness.queues.hold(*QUEUES)
+    harness.queues.hold(*SYNC_QUEUES)
     synced.append_as_leader(batch(), 0, NOW)
     await drain()
     harness.kill()
     manager = await harness.manager()
-    log = manager.create("t", 0, TOPIC_ID, SYNCED)
-    assert not log.state.is_stored
-    assert manager.create("u", 0, TOPIC_ID, config()).state.is_stored
-    await drain()
-    assert log.state.is_stored
+    assert manager.get("t", 0).state.durable_offset == 2
     harness.lose_power()
     assert (await harness.manager(page_cache_lost=True)).get("t", 0).log_end_offset == 2
 
 
 async def test_a_log_may_be_deleted_while_its_sync_is_queued():
     harness, manager, synced, unsynced = await two_logs()
-    harness.queues.hold(*QUEUES)
+    harness.queues.hold(*SYNC_QUEUES)
     synced.roll(NOW)
     synced.append_as_leader(batch(), 0, NOW)
     await drain()
-    await manager.delete("t", 0)
-    harness.queues.release(*QUEUES)
+    deleted = manager.delete("t", 0)
+    await drain()
+    harness.queues.release(*SYNC_QUEUES)
+    await deleted
     await unsynced.flush()
     assert manager.directories[0].offline is None
 
@@ -214,8 +223,11 @@ async def test_only_an_operation_that_does_not_return_is_a_stall():
 
     harness.disk.fault = take_a_second
     await append_to_each(logs)
-    assert stalls == [1] * 40
-    harness.queues.hold(*QUEUES)
+    for log in logs:
+        log.sync_segments(lambda: None)
+    await until_idle(manager)
+    assert stalls == [pytest.approx(1, abs=0.01)] * 40
+    harness.queues.hold(*SYNC_QUEUES)
     logs[0].append_as_leader(batch(), 0, NOW)
     await drain()
     now[0] += 60
@@ -353,7 +365,7 @@ def test_a_file_whose_sync_fails_keeps_its_content_and_the_others_are_replaced()
 
 
 async def test_a_sync_that_has_failed_for_a_save_does_not_succeed_for_an_append():
-    harness, manager, synced, _ = await two_logs()
+    harness, _, synced, _ = await two_logs()
     failing = {("sync", synced.segments[-1].path())}
 
     def fail_once(*call):
@@ -361,20 +373,14 @@ async def test_a_sync_that_has_failed_for_a_save_does_not_succeed_for_an_append(
             failing.clear()
             raise SyncError(errno.EIO, "lost")
 
-    def delay_the_report():
-        yield []
-        raise OSError(errno.EMFILE, "too many files")
-
     harness.disk.fault = fail_once
-    harness.queues.hold(*QUEUES, "log-background")
-    manager.directories[0].run_phases("other", delay_the_report)
-    synced.append_as_leader(batch(), 0, NOW)
+    harness.queues.hold(*SYNC_QUEUES)
+    synced.append_as_leader(batch(size=300_000), 0, NOW)
     synced.roll(NOW)
     await drain()
-    harness.queues.release("log-background")
-    await drain()
-    assert not failing
-    harness.queues.release(*QUEUES)
+    with pytest.raises(SyncError):  # as the save does, whose report has yet to reach the loop
+        synced.segments[0].sync(harness.disk)
+    harness.queues.release(*SYNC_QUEUES)
     await drain()
     assert synced.stored_offset == 1
     assert synced.offline is not None

@@ -6,18 +6,30 @@ from uuid import UUID
 
 import pytest
 
-from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, drain, settle
+from dev.support.logs import (
+    CACHING,
+    NOW,
+    PATH,
+    SYNC_QUEUES,
+    TOPIC_ID,
+    Harness,
+    batch,
+    config,
+    drain,
+    settle,
+)
 from pegel.runtime.disk import SyncError
 from pegel_broker.log.checkpoint_files import (
+    JOURNAL_FILES,
+    JOURNAL_MARK,
     META_PROPERTIES_FILE,
-    SYNC_FAILED_FILE,
     SYNCED_LOGS_FILE,
 )
 from pegel_broker.log.directory import synced_logs
-from pegel_broker.log.directory.append_syncs import QUEUES
 from pegel_broker.log.errors import CorruptLogError, LogDirectoryError
+from pegel_broker.log.journal.format import BLOCK
 
-SYNCED = config(flush_messages=1)
+SYNCED = config()
 SEGMENT = f"{PATH}/t-0/{0:020}.log"
 
 
@@ -58,7 +70,7 @@ async def with_a_record(**options):
 
 @pytest.mark.parametrize("case", ["synced", "unsynced", "after a kill"])
 async def test_no_batch_is_written_before_the_id_is_durable(case):
-    harness, settings = Harness(), SYNCED if case == "synced" else config()
+    harness, settings = Harness(), SYNCED if case == "synced" else CACHING
     manager = await harness.manager()
     if case == "after a kill":
         manager.create("t", 0, TOPIC_ID, settings).checkpoints.mark_id = lambda _log: None
@@ -84,7 +96,7 @@ async def test_no_batch_is_written_before_the_id_is_durable(case):
 
 @pytest.mark.parametrize("is_torn", [False, True])
 async def test_after_a_restart_only_a_log_without_its_id_waits_for_it(is_torn):
-    host = await with_a_record(settings=config())
+    host = await with_a_record(settings=CACHING)
     host.kill()
     if is_torn:
         host.disk.write_file(f"{PATH}/t-0/partition.metadata", b"")
@@ -113,8 +125,8 @@ async def test_a_synced_log_keeps_its_proof_through_kills_and_power_cuts(records
 
 
 WITHOUT_PROOF = {
-    "unsynced": {"settings": config()},
-    "every second record": {"settings": config(flush_messages=2)},
+    "unsynced": {"settings": CACHING},
+    "every second record": {"settings": config(write_caching=True, flush_messages=2)},
     "never in sync": {"in_sync": False},
 }
 
@@ -130,9 +142,9 @@ async def test_only_a_synced_log_in_the_isr_gets_proof(case):
 @promptly
 async def test_records_from_before_the_setting_have_to_be_synced_first(sync):
     is_synced = sync == "returns"
-    host = await with_a_record(settings=config())
+    host = await with_a_record(settings=CACHING)
     if not is_synced:
-        host.queues.hold(*QUEUES)
+        host.queues.hold(*SYNC_QUEUES)
     host.log.update_config(SYNCED)
     await drain()
     assert await host.has_proof_after_cut() is is_synced
@@ -143,7 +155,7 @@ async def test_records_from_before_the_setting_have_to_be_synced_first(sync):
 async def test_a_log_keeps_syncing_until_its_proof_is_gone_from_the_disk():
     host = await with_a_record()
     host.queues.hold("log-background")
-    host.log.update_config(config())
+    host.log.update_config(CACHING)
     await host.write()
     assert await host.has_proof_after_cut()
     assert host.log.log_end_offset == 2
@@ -152,7 +164,7 @@ async def test_a_log_keeps_syncing_until_its_proof_is_gone_from_the_disk():
 @promptly
 async def test_a_log_stops_syncing_once_its_proof_is_gone():
     host = await with_a_record()
-    host.log.update_config(config())
+    host.log.update_config(CACHING)
     await drain()
     await host.write()
     assert not await host.has_proof_after_cut()
@@ -202,7 +214,23 @@ async def the_disk_has_lied(host):
     host.log.state.recovery_point = 0
     host.log.checkpoints.write_checkpoints()
     await drain()
-    host.disk.files[SEGMENT].durable = b""
+    journal = host.disk.files[f"{PATH}/{JOURNAL_FILES[0]}"]
+    journal.durable = journal.durable[:BLOCK] + bytes(BLOCK)
+
+
+async def the_journal_is_damaged(host):
+    file = host.disk.files[f"{PATH}/{JOURNAL_FILES[0]}"]
+    file.durable = file.durable[: BLOCK + 50] + b"?" + file.durable[BLOCK + 51 :]
+
+
+async def the_journal_is_missing(host):
+    host.disk.remove(f"{PATH}/{JOURNAL_FILES[1]}")
+    host.disk.sync_directory(PATH)
+
+
+async def meta_properties_is_written_anew(host):
+    file = host.disk.files[f"{PATH}/{META_PROPERTIES_FILE}"]
+    file.durable = file.durable.removesuffix(JOURNAL_MARK)
 
 
 async def the_list_is_damaged(host):
@@ -220,6 +248,9 @@ EVENTS = {
         the_log_is_replaced,
         the_folder_is_removed,
         the_disk_has_lied,
+        the_journal_is_damaged,
+        the_journal_is_missing,
+        meta_properties_is_written_anew,
         the_list_is_damaged,
     ]
 }
@@ -247,47 +278,31 @@ async def test_a_log_keeps_its_proof_when_another_is_lost():
     assert await host.has_proof_after_cut()
 
 
+@pytest.mark.parametrize("start_fails_too", [False, True])
 @promptly
-async def test_after_a_failed_sync_there_is_no_proof_until_the_host_has_restarted():
+async def test_a_start_writes_again_what_a_failed_sync_has_left_in_the_page_cache(start_fails_too):
     host = await with_a_record()
 
-    def fail(call, _path):
-        if call == "sync":
+    def fail(call, path):
+        if (call, path) == ("sync", SEGMENT):
             raise SyncError(errno.EIO, "Input/output error")
 
     host.disk.fault = fail
-    await host.write()
-    host.kill()
-    host.disk.fault = None
-    with mock.patch.object(synced_logs._log, "warning") as warning:
-        await host.start()
-    assert "Restart the host" in warning.call_args.args[0]
-    await host.write()
-    assert not await host.has_proof_after_cut()
-    host.log.set_in_sync(True)
-    await drain()
-    assert await host.has_proof_after_cut()
-
-
-async def test_a_failed_sync_is_noted_while_a_write_waits_for_space():
-    host = await with_a_record()
-
-    def fail(call, _path):
-        if call == "append":
-            raise OSError(errno.ENOSPC, "No space left on device")
-        if call == "sync":
-            raise SyncError(errno.EIO, "Input/output error")
-
-    host.queues.hold(*QUEUES)
-    host.log.append_as_leader(batch(), 0, NOW)
-    await drain()
-    host.disk.fault = fail
-    host.log.append_as_leader(batch(), 0, NOW)
-    await drain()
-    host.queues.release(*QUEUES)
+    host.log.append_as_leader(batch(size=300_000), 0, NOW)
     await drain()
     assert host.log.offline is not None
-    assert host.disk.exists(f"{PATH}/{SYNC_FAILED_FILE}")
+    host.kill()
+    if start_fails_too:
+        with pytest.raises(LogDirectoryError):
+            await host.start()
+        host.kill()
+    calls = []
+    host.disk.fault = lambda call, path: path == SEGMENT and calls.append(call)
+    await host.start()
+    assert calls.index("write_at") < calls.index("sync")
+    await host.write()
+    assert await host.has_proof_after_cut()
+    assert host.log.log_end_offset == 3
 
 
 @promptly
@@ -308,26 +323,6 @@ async def test_a_failed_write_does_not_cost_the_proof():
 
 
 @promptly
-async def test_a_sync_that_fails_during_the_start_ends_the_proof_too():
-    host = await with_a_record()
-    host.kill()
-
-    def fail(call, path):
-        if (call, path) == ("sync", SEGMENT):
-            raise SyncError(errno.EIO, "Input/output error")
-
-    host.disk.files[SEGMENT].data += batch(base_offset=1)[:30]  # The start has to cut this off.
-    host.disk.fault = fail
-    with pytest.raises(LogDirectoryError):
-        await host.start()
-    host.kill()
-    host.disk.fault = None
-    await host.start()
-    await host.write()
-    assert not await host.has_proof_after_cut()
-
-
-@promptly
 async def test_changes_during_a_write_of_the_list_share_the_next_write():
     host = await Host().start()
     logs = [host.logs.create("u", number, TOPIC_ID, SYNCED) for number in range(5)]
@@ -345,6 +340,6 @@ async def test_changes_during_a_write_of_the_list_share_the_next_write():
 
 @promptly
 async def test_a_directory_without_synced_logs_has_no_list():
-    host = await with_a_record(settings=config())
+    host = await with_a_record(settings=CACHING)
     await host.logs.close()
     assert not host.disk.exists(f"{PATH}/{SYNCED_LOGS_FILE}")

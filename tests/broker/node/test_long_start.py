@@ -31,7 +31,8 @@ async def test_the_logs_say_how_far_they_are_loaded():
     manager, said = LogManager(harness.world, [PATH]), []
     harness.disk.fault = lambda _call, _path: said.append(manager.loading)
     await manager.start("cluster-1", 1)
-    assert "loading its logs: 1 of 2 are done, 1 MB read" in said
+    assert "loading its logs: 0 of 2 are done, 1 MB read" in said
+    assert "loading its logs: 2 of 2 are done, 4 MB read" in said  # with what is written again
     assert manager.loading == ""
 
 

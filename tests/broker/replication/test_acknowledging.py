@@ -4,76 +4,111 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
 
-from dev.support.logs import settle
+from dev.support.logs import SYNC_QUEUES, settle
 from dev.support.replicas import Replicas, turns
 from dev.support.waiting import until
-from pegel_broker.log.directory.append_syncs import QUEUES
+from pegel_broker.replication.follower.leader_connection import LeaderConnection
 
 
-async def test_acks_all_means_that_every_in_sync_replica_has_the_record_on_disk() -> None:
+@pytest.mark.parametrize("queue_name", ["log-write", "log-journal"])
+async def test_acks_all_means_that_every_in_sync_replica_has_the_record_on_disk(queue_name) -> None:
     async with Replicas(2) as replicas:
         replicas.create(1, 2)
         replicas.tell()
         await replicas.produce(1, b"both fetch and write")
         for slow in replicas.members.values():
-            queue = slow.queues.named("log-write")
+            queue = slow.queues.named(queue_name)
             queue.hold()
             answer = replicas.produce(1, b"one does not write")
             await turns()
-            early = answer.done()
+            early = answer.done() or replicas.members[1].high_watermark == slow.log.log_end_offset
             queue.release()
             assert not early
             assert not (await answer).error
 
 
-@pytest.mark.parametrize("flush_messages", ["1", "2"])
-async def test_a_sync_delays_only_its_own_partition_on_leaders_and_followers(
-    flush_messages,
-) -> None:
+async def test_a_sync_delays_only_its_own_partition_on_leaders_and_followers() -> None:
     async with Replicas(2) as replicas:
         replicas.create(1, 2, partitions=2)
+        replicas.configure(write_caching="true")
         replicas.tell()
         for partition in range(2):
             await replicas.produce(1, b"both fetch and write", partition=partition)
         for member in replicas.members.values():
-            member.log.update_config(replace(member.log.config, flush_messages=int(flush_messages)))
-        replicas.elect(1)  # The follower chooses its fetcher again.
-        replicas.tell()
+            member.log.update_config(replace(member.log.config, write_caching=False))
         for slow in replicas.members.values():
-            assert slow.log.config.flush_messages == int(flush_messages)
-            slow.queues.hold(*QUEUES)
+            slow.queues.hold(*SYNC_QUEUES)
             answer = replicas.produce(1, b"one does", b"not sync")
             for _ in range(3):
                 await turns()
                 assert not (await replicas.produce(1, b"goes on", partition=1)).error
             early = answer.done()
-            slow.queues.release(*QUEUES)
+            slow.queues.release(*SYNC_QUEUES)
             assert not early
             assert not (await answer).error
 
 
 async def test_a_leader_commits_records_from_before_its_config_only_after_their_sync() -> None:
-    """After a kill, too, a log has unsynced records when it learns that its topic is synced."""
     async with Replicas(2) as replicas:
         replicas.create(1, 2)
+        replicas.configure(write_caching="true")
         replicas.tell()
         await replicas.produce(1, b"both fetch and write")
         leader, follower = replicas.members.values()
         follower.queues.hold("log-write")
         answer = replicas.produce(1, b"only written")
         await settle(leader.log)
-        leader.queues.hold(*QUEUES)
-        leader.log.update_config(replace(leader.log.config, flush_messages=1))
+        leader.queues.hold(*SYNC_QUEUES)
+        leader.log.update_config(replace(leader.log.config, write_caching=False))
         follower.queues.release("log-write")
         await until(lambda: follower.log.stored_offset == 2)
         await turns()
         early = answer.done()
-        leader.queues.release(*QUEUES)
+        leader.queues.release(*SYNC_QUEUES)
         assert not early
         assert not (await answer).error
+
+
+async def test_acks_one_waits_for_no_sync_and_followers_fetch_on_while_they_sync() -> None:
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        await replicas.produce(1, b"synced")
+        leader, follower = replicas.members.values()
+        for member in leader, follower:
+            member.queues.hold(*SYNC_QUEUES)
+        for end in range(2, 5):
+            assert not (await replicas.produce(1, b"only written", acks=1)).error
+            await until(lambda end=end: leader.replica().core.follower_end_offset(2) == end)
+        leader.queues.release(*SYNC_QUEUES)
+        await settle(leader.log)
+        await turns()
+        assert leader.high_watermark == 1
+        follower.queues.release(*SYNC_QUEUES)
+        await until(lambda: leader.high_watermark == 4)
+
+
+@pytest.mark.interpreted
+async def test_a_leader_of_the_last_release_gets_no_fetch_ahead_of_a_sync() -> None:
+    """Such a leader takes each fetch offset for an acknowledgement."""
+    with patch.object(LeaderConnection, "takes_confirmations", False):
+        async with Replicas(2) as replicas:
+            replicas.create(1, 2)
+            replicas.tell()
+            await replicas.produce(1, b"synced")
+            leader, follower = replicas.members.values()
+            follower.queues.hold(*SYNC_QUEUES)
+            answer = replicas.produce(1, b"only written")
+            await until(lambda: follower.log.state.written_offset == 2)
+            await turns()
+            fetched = leader.replica().core.follower_end_offset(2)
+            follower.queues.release(*SYNC_QUEUES)
+            assert fetched == 1
+            assert not (await answer).error
 
 
 async def test_the_next_leader_recognizes_a_retry() -> None:

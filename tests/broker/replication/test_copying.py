@@ -1,7 +1,6 @@
 """What a follower appends, truncates or ignores for one response of its leader."""
 
 from contextlib import asynccontextmanager
-from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -63,7 +62,9 @@ class Following:
             **options,
         )
         self.timers = []
-        self.copier._loop = SimpleNamespace(call_later=lambda *timer: self.timers.append(timer))
+        self.copier._loop = SimpleNamespace(
+            call_later=lambda *timer: self.timers.append(timer), call_soon=lambda call: call()
+        )
         self.copier.add(self.replica)
         self.partition = self.session.partitions[KEY]
 
@@ -95,14 +96,18 @@ class Following:
         callback(*arguments)
         return seconds
 
+    @property
+    def may_fetch(self) -> bool:
+        return self.session.is_fetchable(self.partition)
+
     def is_fetched_next(self) -> bool:
-        return self.partition.may_fetch and list(self.session.dirty) == [KEY]
+        return self.may_fetch and list(self.session.dirty) == [KEY]
 
 
 @asynccontextmanager
 async def following(epoch: int = 3, *, is_throttled: bool = False, **options):
     follower = Following(await Harness().manager(), epoch, is_throttled, **options)
-    assert not follower.partition.may_fetch
+    assert not follower.may_fetch
     await settle(follower.log)
     assert not follower.copier.delays_fetch()
     yield follower
@@ -137,26 +142,31 @@ async def test_a_turn_ends_after_a_step_even_if_each_partition_has_less():
 
 
 @pytest.mark.parametrize(
-    ("case", "waits"),
+    ("case", "is_fetchable", "waits"),
     [
-        ("usual fetcher", False),
-        ("no session", True),
-        ("catching up", True),
-        ("all are synced", True),
-        ("all are synced, and another one is stored", False),
+        ("usual fetcher", True, False),
+        ("quick disk", True, True),
+        ("catching up", True, False),
+        ("catching up, far ahead of the disk", False, True),
+        ("no session", False, True),
+        ("leader of 0.8.0", False, False),
     ],
 )
-async def test_a_fetch_waits_for_a_sync_only_if_it_gains_nothing_by_going_ahead(case, waits):
-    is_synced = case.startswith("all are synced")
-    async with following(is_throttled=case == "catching up", is_synced=is_synced) as follower:
+async def test_a_fetch_waits_for_a_sync_only_if_it_gains_nothing_by_going_ahead(
+    case, is_fetchable, waits
+):
+    async with following(is_throttled=case.startswith("catching up")) as follower:
         follower.session.is_refused = case == "no session"
-        follower.log.update_config(replace(follower.log.config, flush_messages=1))
-        other = follower.add_partition(1)
-        await settle(other.replica.log)
+        follower.session.takes_confirmations = case != "leader of 0.8.0"
+        follower.log.checkpoints.directory.journal._slow_rounds = 0 if case == "quick disk" else 99
+        follower.log.checkpoints.directory.journal._now = lambda: 0.0
+        if case.endswith("far ahead of the disk"):
+            follower.log.checkpoints.directory.backlog.limit = 0
         follower.receive(records=batches(6))
-        if case.endswith("another one is stored"):
-            follower.session.dirty[TOPIC_ID.int, 1] = None
-        assert not follower.partition.may_fetch
+        while follower.log.state.written_offset < 7:
+            await drain(1)
+        assert follower.log.stored_offset == 6
+        assert follower.may_fetch == is_fetchable
         assert follower.copier.delays_fetch() == waits
 
 
@@ -198,7 +208,7 @@ async def test_a_repeated_response_counts_only_for_its_offsets():
 async def test_a_log_is_cut_where_it_leaves_the_leaders(epoch, response, start, end):
     async with following(epoch) as follower:
         assert follower.receive(**response) == 1
-        assert (follower.partition.may_fetch, list(follower.session.dirty)) == (False, [KEY])
+        assert (follower.may_fetch, list(follower.session.dirty)) == (False, [KEY])
         follower.session.dirty.clear()
         await drain()
         assert (follower.log.log_start_offset, follower.log.log_end_offset) == (start, end)
@@ -213,7 +223,7 @@ async def test_errors_double_the_pause_until_a_fetch_succeeds():
         pauses = []
         for _ in range(6):
             follower.receive(error_code=ErrorCode.NOT_LEADER_OR_FOLLOWER, log_start_offset=9)
-            assert (follower.partition.may_fetch, list(follower.session.dirty)) == (False, [KEY])
+            assert (follower.may_fetch, list(follower.session.dirty)) == (False, [KEY])
             pauses.append(follower.run_timer())
             assert follower.is_fetched_next()
         assert pauses == [0.02, 0.04, 0.08, 0.16, 0.32, 0.5]

@@ -26,8 +26,14 @@ from pegel_broker.replication.partition.replica import LocalReplica
 TOPIC = UUID(int=1)
 
 
+class Log(SimpleNamespace):
+    @property
+    def stored_offset(self) -> int:
+        return self.log_end_offset - (not self.is_stored)
+
+
 def partition(end: int, start: int = 0) -> FetchedPartition:
-    log = SimpleNamespace(
+    log = Log(
         log_end_offset=end, log_start_offset=start, is_stored=True, epochs=LeaderEpochs([(3, 0)])
     )
     replica = SimpleNamespace(topic_id=TOPIC, log=SimpleNamespace(state=log))

@@ -231,6 +231,7 @@ async def test_a_new_high_watermark_is_sent_when_the_wait_times_out(
         waiting = follower.waits(*everything())
         await replicas.produce(1, b"a", acks=1, partition=7)
         assert waiting.done()
+        await replicas.members[1].replica(7).log.flush()
         # Broker 3 gets it too; the high watermark advances once broker 2 fetches what follows.
         leader = replicas.members[1].replica(7)
         leader.core.on_fetch(0.0, 3, replicas.members[3].epoch, 1, 0, 1)

@@ -37,6 +37,7 @@ class Leader:
 
     def __init__(self) -> None:
         self.closed = False
+        self.versions = {}
         self.requests: asyncio.Queue[tuple[Callable[[FetchResponse], None], FetchRequest]] = (
             asyncio.Queue()
         )
@@ -54,7 +55,10 @@ def replica(number: int) -> LocalReplica:
     log = SimpleNamespace(
         log_end_offset=0,
         log_start_offset=0,
+        stored_offset=0,
         is_stored=True,
+        is_about_to_be_stored=False,
+        hurry_sync=lambda: None,
         offline=None,
         deleted=False,
         truncation=None,

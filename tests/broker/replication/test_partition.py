@@ -190,9 +190,20 @@ def test_a_busy_follower_is_caught_up_as_of_its_previous_fetch() -> None:
     progress = ReplicaProgress(caught_up_at=0)
     progress.on_fetch(10, 0, 0, 1, leader_end=100)
     progress.on_fetch(20, 100, 0, 1, leader_end=200)
+    progress.on_stored(20, 100, leader_end=200)
     assert progress.caught_up_at == 10
     assert not progress.lags(39, 200, LAG)
     assert progress.lags(41, 200, LAG)
+
+
+@pytest.mark.parametrize(("syncs", "lags"), [("end three fetches later", False), ("hang", True)])
+def test_a_follower_that_fetches_ahead_is_caught_up_only_as_far_as_it_has_synced(syncs, lags):
+    progress = ReplicaProgress(caught_up_at=0)
+    for second in range(1, 100):
+        offset, end = 10 * second, 10 * second + 10
+        progress.on_fetch(second, offset, 0, 1, leader_end=end)
+        progress.on_stored(second, 0 if syncs == "hang" else max(0, offset - 30), leader_end=end)
+    assert progress.lags(100, end, LAG) == lags
 
 
 def test_a_follower_with_all_committed_records_joins_the_isr() -> None:

@@ -50,17 +50,6 @@ async def test_a_small_backlog_needs_no_further_connection() -> None:
         assert _partitions_by_fetcher(replicas) == {FetcherKind.REGULAR: 2}
 
 
-async def test_a_topic_has_its_own_fetcher_while_it_syncs_each_write() -> None:
-    async with Replicas(2) as replicas:
-        replicas.create(1, 2)
-        for messages in 1, 2, 1:
-            replicas.configure(flush_messages=messages)
-            replicas.tell()
-            assert not (await replicas.produce(1, b"copied")).error
-            used = [kind for kind, count in _partitions_by_fetcher(replicas).items() if count]
-            assert used == [FetcherKind.SYNCED if messages == 1 else FetcherKind.REGULAR]
-
-
 async def test_a_follower_that_is_elected_stops_copying_its_backlog(monkeypatch) -> None:
     monkeypatch.setattr(copying, "BATCHES_PER_TURN", 1)
     async with Replicas(2) as replicas:

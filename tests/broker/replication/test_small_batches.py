@@ -94,6 +94,7 @@ async def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_
 
     async with Replicas(2) as replicas:
         replicas.create(1, 2)
+        replicas.configure(write_caching="true")
         replicas.tell(1)
         replicas.tell(2)
         await replicas.produce(1, b"first", acks=-1)  # its file is made by the disk's queue

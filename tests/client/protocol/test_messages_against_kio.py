@@ -22,6 +22,7 @@ from pegel.protocol.codec import (
     encode_response,
     read_request_header,
 )
+from pegel.protocol.messages.fetch import FetchRequest
 from pegel.protocol.schema import Message, Struct
 
 SEEDS = 3
@@ -60,6 +61,8 @@ def assert_same(ours: Any, theirs: Any, path: str, version: int) -> None:
     if isinstance(ours, Struct):
         for field in fields_of(type(ours), version):
             name = field.name
+            if name == "stored_offset":  # See ``samples``.
+                continue
             if not hasattr(theirs, name):
                 name = name.removesuffix("_ms")
             value = getattr(ours, field.name)
@@ -82,7 +85,11 @@ def assert_same(ours: Any, theirs: Any, path: str, version: int) -> None:
 
 def samples(cls: type[Message], version: int) -> list[Any]:
     rng = random.Random(f"{cls.__name__} {version}")
-    return [cls(), *(make(cls, version, rng) for _ in range(SEEDS))]
+    made = [cls(), *(make(cls, version, rng) for _ in range(SEEDS))]
+    if cls is FetchRequest:  # kio refuses the tagged field that only Pegel's followers send.
+        for partition in (p for each in made for topic in each.topics for p in topic.partitions):
+            partition.stored_offset = -1
+    return made
 
 
 KAFKAS = [cls for cls in all_messages() if cls.api_key < FIRST_OWN_KEY]

@@ -66,7 +66,7 @@ def test_an_old_copy_of_a_disk_does_not_lead_before_the_others() -> None:
 def test_an_empty_disk_leads_if_no_replica_ever_had_records() -> None:
     h = Harness()
     h.start(1)
-    assert not h.create("t", 1, 1).error
+    assert not h.create("t", 1, 1, write_caching="true").error
     h.kill(1)
     h.start(1, disk=2)
     assert h.partition().leader == 1

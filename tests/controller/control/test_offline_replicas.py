@@ -39,7 +39,7 @@ def test_it_does_not_rejoin_the_isr_before_it_registers_again() -> None:
 def test_the_last_known_replica_is_not_elected_while_its_log_is_offline() -> None:
     h = Harness()
     h.start(1)
-    assert not h.create("t", 1, 1).error
+    assert not h.create("t", 1, 1, write_caching="true").error
     h.fail_logs(1, 0)
     assert h.partition().leader == -1
     h.start(2)  # elections are retried

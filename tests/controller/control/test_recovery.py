@@ -182,7 +182,7 @@ def test_each_partition_is_decided_by_its_own_logs() -> None:
 def test_a_single_replica_leads_without_being_asked() -> None:
     h = Harness()
     h.start(1, 2)
-    assert not h.create("t", 1, 1).error
+    assert not h.create("t", 1, 1, write_caching="true").error
     only = h.partition().leader
     h.kill(only)
     h.start(only, boot="another")

@@ -129,7 +129,7 @@ def test_a_log_that_starts_at_its_high_watermark_is_detected(end: partition_log.
 
 @pytest.mark.ci
 def test_a_partition_that_does_not_sync_is_detected() -> None:
-    name = "flush.messages=1 syncs before acknowledging"
+    name = "a round of the journal ends with a sync"
     with without(SAFEGUARDS[name]), pytest.raises(CrashPointError, match=r"ends at|is forgotten"):
         partition_log.crash_at_every_call()
 
@@ -145,7 +145,7 @@ def test_logs_that_share_their_syncs_survive_a_power_failure() -> None:
 
 
 def test_an_acknowledgement_before_its_sync_is_detected() -> None:
-    name = "a written record of a synced topic waits for its sync"
+    name = "a written record waits for its sync"
     with without(SAFEGUARDS[name]), pytest.raises(CrashPointError, match="ends at"):
         many_logs.crash_between_syncs()
 

@@ -28,7 +28,7 @@ def with_groups(seed: int = 1) -> Iterator[Story]:
     with (
         patch.object(replica_log, "ROLL_BYTES", ROLL_BYTES),
         patch.object(steps, "TOMBSTONES_PER_STEP", 2),
-        story(seed, Shape(flush_each=True, settings=settings)) as told,
+        story(seed, Shape(settings=settings)) as told,
     ):
         create(told, "orders")
         yield told

@@ -7,14 +7,12 @@ import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
 from dev.simulation.cluster.power_cuts import cut_power, write_back
-from dev.simulation.cluster.site_clients import read, start_with
+from dev.simulation.cluster.site_clients import CACHING, read, start_with
 from pegel import TopicPartition
 from pegel.admin.types import ConfigResourceType
 from pegel_tools.health.diagnosis import explain_partitions, find_all_problems
 from pegel_tools.health.elections import RECENT_MS
 from pegel_tools.health.problem import Health, worst
-
-SYNCED = {"log.flush.interval.messages": "1"}
 
 
 @pytest.fixture
@@ -39,7 +37,7 @@ def test_a_synced_site_serves_again_with_its_queues(site):
                         done.append(job.value)
         return done
 
-    start_with(site, SYNCED)
+    start_with(site, {})
     earliest = {"share.auto.offset.reset": "earliest"}
     site.do(site.client.admin.alter_config(ConfigResourceType.GROUP, "workers", earliest))
     done = len(site.acknowledged)
@@ -57,7 +55,7 @@ def test_a_synced_site_serves_again_with_its_queues(site):
 
 
 def test_an_unsynced_site_says_whom_it_waits_for_and_later_what_it_may_have_lost(site):
-    start_with(site, {})
+    start_with(site, CACHING)
     write_back(site)
     site.write()
     cut_power(site, loses=TOPIC, late=3)
@@ -82,7 +80,7 @@ def test_an_unsynced_site_says_whom_it_waits_for_and_later_what_it_may_have_lost
 
 
 def test_the_last_replica_that_had_all_records_is_named_although_none_is_eligible(site):
-    start_with(site, {})
+    start_with(site, CACHING)
     cut_power(site, loses=TOPIC, late=3)
     site.wait(5.0)
     site.switch_off(1)  # Broker 3 returns, but the election still waits for broker 1 ...

@@ -63,8 +63,27 @@ def test_a_cut_between_two_brokers_delays_writes_for_seconds_and_none_after_the_
         told.until_healthy()
 
 
-def test_a_follower_with_a_slow_disk_does_not_count_as_disconnected() -> None:
+@pytest.mark.parametrize("hung", ["one follower", "both followers", "all"])
+def test_a_follower_whose_sync_hangs_leaves_the_isr_only_if_the_others_are_better_off(hung) -> None:
     with story(shape=Shape(lag_ms=LAG_MS)) as told:
+        told.write(b"before")
+        nodes = sorted(told.cluster.nodes, key=lambda n: n == told.leader)
+        slow = nodes[: ["one follower", "both followers", "all"].index(hung) + 1]
+        for n in slow:
+            told.cluster.nodes[n].disk.flush_seconds = 6.0
+        took = _time_to_write(told, b"slowly")
+        if hung == "one follower":
+            assert 2.5 < took < 3.6
+            assert _isr(told) == {1, 2, 3} - {*slow}
+        else:
+            assert _isr(told) == {1, 2, 3}
+        for n in slow:
+            told.cluster.nodes[n].disk.flush_seconds = 0.001
+        told.until_healthy()
+
+
+def test_a_follower_with_a_slow_disk_does_not_count_as_disconnected() -> None:
+    with story(shape=Shape(lag_ms=LAG_MS, write_caching=True)) as told:
         told.write(b"before")
         follower = next(n for n in told.cluster.nodes if n != told.leader)
         disk = told.cluster.nodes[follower].disk

@@ -8,7 +8,7 @@ import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
 from dev.simulation.cluster.power_cuts import cut_power, delay_orphan_checks, write_back
-from dev.simulation.cluster.site_clients import Teller, read, start_with
+from dev.simulation.cluster.site_clients import CACHING, Teller, read, start_with
 from pegel.admin.admin import Admin
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import BrokerError
@@ -28,7 +28,7 @@ def site(request: pytest.FixtureRequest) -> Iterator[DisasterSite]:
         "transaction.state.log.num.partitions": "1",
         "log.cleaner.backoff.ms": "100",
     }
-    start_with(made, settings)
+    start_with(made, CACHING | settings)
     made.do(
         made.client.admin.update_feature(
             "transaction.version", request.param, downgrade=request.param < 2

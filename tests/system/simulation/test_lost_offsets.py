@@ -7,8 +7,9 @@ from collections.abc import Iterator
 import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
+from dev.simulation.cluster.machine import LOGS
 from dev.simulation.cluster.power_cuts import cut_power, write_back
-from dev.simulation.cluster.site_clients import PLACE, commit, committed, start_with
+from dev.simulation.cluster.site_clients import CACHING, PLACE, commit, committed, start_with
 from dev.simulation.cluster.workload import coordinator_of
 from pegel.admin.groups import CommittedOffset
 from pegel.admin.types import ConfigResourceType
@@ -22,13 +23,16 @@ from pegel.protocol.messages.sync_group import SyncGroupRequest
 from pegel_broker.coordinator.group.records import OffsetCommitValue
 from pegel_broker.handlers import group_offsets
 from pegel_broker.handlers.authorization.gate import answer_here
+from pegel_broker.log.checkpoint_files import JOURNAL_FILES
+
+SYNCED = {"write.caching": "false"}
 
 
 @pytest.fixture
 def site() -> Iterator[DisasterSite]:
     """The log keeps ``acknowledged`` in a power cut, and loses five further records."""
     made = DisasterSite(seed=1, nodes=1)
-    start_with(made, {})
+    start_with(made, CACHING)
     write_back(made)
     made.do(made.client.send_many(TOPIC, [b"lost"] * 5))
     yield made
@@ -202,8 +206,18 @@ def test_a_power_cut_that_loses_nothing_costs_a_member_only_a_rebalance(site):
     assert (member.heartbeat(), committed(site, "g")) == (ErrorCode.NONE, end)
 
 
+def test_a_synced_topic_that_has_lost_records_costs_a_member_a_rebalance(site):
+    site.do(site.client.admin.alter_config(ConfigResourceType.TOPIC, TOPIC, SYNCED))
+    member = Member(site)
+    site.write()
+    site.nodes[1].disk.remove(f"{LOGS}/{JOURNAL_FILES[0]}")
+    _lose_the_end(site)
+    site.wait(2.0)
+    assert member.heartbeat() == ErrorCode.REBALANCE_IN_PROGRESS
+
+
 def test_a_power_cut_does_not_disturb_the_readers_of_a_synced_topic(site):
-    site.do(site.client.admin.alter_config(ConfigResourceType.TOPIC, TOPIC, {"flush.messages": 1}))
+    site.do(site.client.admin.alter_config(ConfigResourceType.TOPIC, TOPIC, SYNCED))
     member = Member(site)
     site.write()
     _lose_the_end(site)

@@ -136,7 +136,9 @@ def test_old_files_stay_until_the_new_copy_is_in_sync(site: Site) -> None:
     site.until(lambda: site.old_files(site.c), 0.001)
     site.until(lambda: not site.old_files(site.c), 0.001)
     assert site.c in site.partition.isr
-    assert site.nodes[site.c].disk.files[FILE].durable == site.original
+    log = site.nodes[site.c].node.replicas.replica("t", 0).log
+    assert log.state.durable_offset == log.log_end_offset
+    assert site.nodes[site.c].disk.files[FILE].data == site.original
 
 
 @pytest.mark.parametrize("pair", marked(["ab", "ac", "bc"], pytest.mark.ci, except_for=["ab"]))

@@ -9,7 +9,7 @@ import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
 from dev.simulation.cluster.power_cuts import cut_power, write_back
-from dev.simulation.cluster.site_clients import PLACE, commit, committed, read, start_with
+from dev.simulation.cluster.site_clients import CACHING, PLACE, commit, committed, read, start_with
 from dev.simulation.cluster.wrong_clocks import YEAR_MS
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
@@ -85,7 +85,7 @@ def test_health_says_that_deletions_wait(site: DisasterSite, jump_ms: int, healt
 
 
 def test_health_names_a_corrected_group(site: DisasterSite) -> None:
-    start_with(site, {})
+    start_with(site, CACHING)
     write_back(site)
     end = len(site.acknowledged)
     site.write()
@@ -109,7 +109,7 @@ def test_offsets_of_a_transaction_survive_with_a_synced_topic(site: DisasterSite
             async with producer.transaction(consumer):
                 await producer.send(TOPIC, b"result")
 
-    start_with(site, {"offsets.topic.segment.bytes": "1000000"})
+    start_with(site, CACHING | {"offsets.topic.segment.bytes": "1000000"})
     _configure(site, "flush.messages", 1)
     site.do(copy())
     site.wait(0.5)

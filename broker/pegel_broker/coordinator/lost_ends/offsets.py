@@ -15,8 +15,7 @@ rebalance.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
-from functools import partial
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from pegel.monitoring.reasons import Reason
@@ -33,7 +32,6 @@ from pegel_broker.coordinator.lost_ends.members import RunningMembers
 from pegel_broker.coordinator.lost_ends.retrying import RetriedCheck
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime
-from pegel_controller.config import topic_value
 from pegel_controller.metadata import MetadataImage, PartitionState
 
 # Seconds for which a new coordinator keeps consumers waiting for a partition that is being
@@ -78,7 +76,6 @@ class OffsetCheck:
         peers: InterBrokerClient,
         corrections: Corrections,
         has_lost_power: Callable[[], bool],
-        static_configs: Mapping[str, str],
     ) -> None:
         self._clock = clock
         self._image = image
@@ -87,7 +84,6 @@ class OffsetCheck:
         self._peers = peers
         self._corrections = corrections
         self._has_lost_power = has_lost_power
-        self._static_configs = static_configs
         self._members = RunningMembers(groups)
         self._roll_call = RollCall(image, peers)
         self._loaded_at = clock.monotonic()
@@ -191,14 +187,14 @@ class OffsetCheck:
         A member that commits leader epochs notices a loss by itself.
         """
         group_id, offset, question = unchecked
-        if offset.leader_epoch >= 0 or self._keeps_every_write(question.topic):
+        if offset.leader_epoch >= 0 or self._has_lost_nothing(question):
             return False
         return self._members.rebalance(number, group_id, question)
 
-    def _keeps_every_write(self, topic: str) -> bool:
-        """Whether the topic's settings rule out a loss, unless an operator orders one."""
-        value = partial(topic_value, self._image(), topic, static=self._static_configs)
-        return value("flush.messages") == 1 and not value("unclean.leader.election.enable")
+    def _has_lost_nothing(self, question: Question) -> bool:
+        """Whether each leader since has proved that it had synced all committed records."""
+        state = self._image().partition(question.topic, question.partition)
+        return state is not None and state.unproven_epoch <= question.epoch
 
     def _is_being_checked(self, topic: str, partition: int, offset: CommittedOffset) -> bool:
         """Whether the offset awaits its leader's answer or its correction; if so, hurry those."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
 from itertools import chain, islice
 from random import Random
@@ -33,7 +33,7 @@ from pegel_broker.log.checkpoint_files import (
 from pegel_broker.log.directory.check_turns import CheckTurns
 from pegel_broker.log.directory.flush_timer import FlushTimer
 from pegel_broker.log.directory.folder_moves import FolderMoves
-from pegel_broker.log.directory.leftovers import Leftovers
+from pegel_broker.log.directory.leftovers import Leftovers, in_one_step
 from pegel_broker.log.directory.log_directory import LogDirectory, WritableLog
 from pegel_broker.log.directory.save_turns import SaveTurns
 from pegel_broker.log.directory.set_aside import SetAsideFolders
@@ -377,7 +377,7 @@ class DirectoryCheckpoints:
     def _finish_move(self, folder: str, target: str, done: Callable[[bool], None]) -> None:
         self.leftovers.remove(
             folder,
-            partial(self._moves.finish, folder, target),
+            in_one_step(partial(self._moves.finish, folder, target)),
             partial(done, True),
             is_awaited=lambda: any(log.folder == folder for log in self.logs.values()),
         )
@@ -413,12 +413,19 @@ class DirectoryCheckpoints:
 
 
 def _save_topic_id(disk: Disk, log: LogState) -> Phases[None]:
-    """Make ``partition.metadata`` durable. A new log already has the file, without a sync."""
+    """Make ``partition.metadata`` and the log's folder durable.
+
+    A new log already has the file. It is written again, in case an earlier sync has failed.
+    """
     path, data = f"{log.folder}/{PARTITION_METADATA_FILE}", encode_partition_metadata(log.topic_id)
+    parent = DirectoryEntries(log.folder.rpartition("/")[0] or "/")
     if read_if_there(disk, path) == data:
-        yield [FileContent(path), DirectoryEntries(log.folder)]
+        with closing(disk.open(path)) as file:
+            file.write_at(0, data)
+        yield [FileContent(path), DirectoryEntries(log.folder), parent]
     else:
         yield from replace_file(disk, path, data)
+        yield [parent]
 
 
 def write_epoch_files(disk: Disk, folder: str, entries: list[tuple[int, int]]) -> Phases[None]:

@@ -64,7 +64,7 @@ class SaveTurns:
         directory, waiting = self._directory, self._waiting
         # Saves can be postponed. So skip this turn if the disk is full, or if the disk is still
         # busy with the previous save.
-        if waiting and directory.background.is_idle and not directory.room.refuses_clients:
+        if waiting and not directory.is_saving and not directory.room.refuses_clients:
             longest = max(waiting, key=attrgetter("urgency"))
             del waiting[longest]
             longest.save()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 
 from pegel_broker.log.directory.leftovers import Leftovers
 from pegel_broker.log.directory.log_directory import LogDirectory
@@ -29,10 +30,11 @@ class SetAsideFolders:
         directory, path = self._directory, f"{self._directory.path}/{name}"
         disk, is_gone = directory.disk, asyncio.Event()
 
-        def remove() -> None:
-            if disk.exists(path):
-                disk.remove_tree(path)
+        def remove(may_go_on: Callable[[], bool]) -> bool:
+            if disk.exists(path) and not disk.remove_tree(path, may_go_on):
+                return False
             disk.sync_directory(directory.path)
+            return True
 
         if path in self._paths:
             self._leftovers.remove(path, remove, is_gone.set)

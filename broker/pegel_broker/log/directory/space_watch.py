@@ -15,6 +15,7 @@ from pegel.runtime.log_events import Event
 from pegel.runtime.reserved_space import ReservedSpace
 from pegel_broker.log.config import ROLL_BYTES_MIN
 from pegel_broker.log.directory.disk_reserve import DiskReserve
+from pegel_broker.log.journal.journal import Journal
 
 _log = logging.getLogger("pegel.broker")
 
@@ -38,6 +39,7 @@ class WatchedDirectory(Protocol):
     room: DiskReserve
     reserved_space: ReservedSpace
     background: RetryingDiskQueue
+    journal: Journal
 
 
 class SpaceWatch:
@@ -96,6 +98,7 @@ class SpaceWatch:
             if total > 0:
                 share = max(total // SEGMENTS_PER_DISK, ROLL_BYTES_MIN)
                 self.segment_bytes_max = min(self._file_bytes_max, share)
+                self._directory.journal.fit_to_disk(total)
         if self._room.is_nearly_full:
             self.on_nearly_full()
         self.report()

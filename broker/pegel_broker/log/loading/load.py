@@ -6,15 +6,19 @@ which is what was appended since the log was last saved; see ``write/saving.py``
 
 from __future__ import annotations
 
+import logging
 import uuid
 from collections import defaultdict
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.protocol.record_batch.kernel import Run
 from pegel.runtime.disk import Disk, File
+from pegel.runtime.disk_retry import unless_full
+from pegel.runtime.log_events import Event
 from pegel_broker.log.checkpoint_files import (
     COMPACTED_FILE,
     LEADER_EPOCH_CHECKSUM_FILE,
@@ -32,6 +36,7 @@ from pegel_broker.log.checkpoint_files import (
     parse_segment_name,
 )
 from pegel_broker.log.errors import CorruptLogError
+from pegel_broker.log.journal.replay import JournaledBatches
 from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs
 from pegel_broker.log.loading.closed_segments import load_from_indexes
 from pegel_broker.log.loading.epoch_check import check_epoch_order, epochs_are_of_log, epochs_of_log
@@ -58,6 +63,8 @@ from pegel_broker.log.segments.segment import (
     take_unsaved,
 )
 from pegel_broker.log.segments.start_marker import mark_start, marked_offset, marker_name
+
+_log = logging.getLogger("pegel.broker")
 
 # The files are renamed in this order. So once the ``.log`` file is in place, its indexes are in
 # place too.
@@ -128,9 +135,13 @@ class LoadedLog:
 
 
 def load_log(
-    disk: Disk, folder: str, options: LoadOptions, progress: LoadProgress
+    disk: Disk,
+    folder: str,
+    options: LoadOptions,
+    progress: LoadProgress,
+    journaled: JournaledBatches,
 ) -> Phases[LoadedLog]:
-    """Load the log in ``folder``.
+    """Load the log in ``folder``, with the ``journaled`` batches that it lacks. All is then synced.
 
     Raises:
         CorruptLogError: the log has damage that cannot be a torn write. No file was changed.
@@ -140,7 +151,14 @@ def load_log(
     if mark is not None:
         options = options._replace(gaps=True)
     yield from finish_swaps(disk, folder)
-    loaded = yield from _Loader(disk, folder, options, progress).load()
+    loader = _Loader(disk, folder, options, progress)
+    last, end = yield from loader.scan()
+    if (restored_end := journaled.append_missing(disk, last.path(), end)) > end:
+        offsets = f"{end} to {restored_end - 1}"
+        _log.info(Event("journal_replayed", dir=folder, offsets=offsets))
+        loader = _Loader(disk, folder, options._replace(clean=False), progress)
+        yield from loader.scan()
+    loaded = yield from loader.finish()
     loaded.transactions_known_from = int(mark) if mark and mark.isdigit() else None
     loaded.gaps = mark is not None
     return loaded
@@ -256,15 +274,21 @@ class _Loader:
         # How many bytes of the last segment were indexed during loading, because its index files
         # did not cover them.
         self._indexed_bytes = 0
+        # Where the bytes begin that may be unsynced in the latest scanned segment, if it has any.
+        self._unsynced_from: int | None = None
         self._epochs, self._epochs_are_intact = self._read_epochs()
+        self._stored_epochs = self._epochs.entries()
         self._replay = self._replay_from(at_most=2**63 - 1)
 
-    def load(self) -> Phases[LoadedLog]:
-        options, start = self._options, self._log_start_offset
-        stored_epochs = self._epochs.entries()
-        first = self._segments[0].base_offset
+    def scan(self) -> Phases[tuple[Segment, int]]:
+        """Find the log's end, and cut a torn write off. Return the last segment and the end."""
         self._check_first_segment()
         yield from self._load_segments()
+        return self._segments[-1], self._log_end_offset
+
+    def finish(self) -> Phases[LoadedLog]:
+        options, start = self._options, self._log_start_offset
+        first = self._segments[0].base_offset
         end = self._log_end_offset
         # An empty log ends at its start offset. That offset is above the segment's base offset if
         # it lies within a batch that this replica never received. Such a difference does not mean
@@ -286,15 +310,17 @@ class _Loader:
         else:
             self._check_epochs()
             contents = yield from self._contents()
+            if self._unsynced_from is not None:
+                yield from self._sync_again(self._segments[-1])
             if self._markers != [first]:
                 mark_start(self._disk, self._folder, first, replaces=self._markers)
         end = contents.log_end_offset
-        self._epochs.dirty = self._epochs.entries() != stored_epochs
+        self._epochs.dirty = self._epochs.entries() != self._stored_epochs
         return LoadedLog(
             topic_id=read_topic_id(self._disk, self._folder),
             contents=contents,
             log_start_offset=start,
-            recovery_point=end if options.clean else max(min(options.recovery_point, end), start),
+            recovery_point=end,
             high_watermark=max(start, min(options.high_watermark, end)),
             cleaned_offset=options.cleaned_offset,
             epochs=self._epochs,
@@ -470,12 +496,28 @@ class _Loader:
     def _save_closed(self, segment: Segment, index: SegmentIndex) -> Phases[None]:
         """Complete the files of a closed segment that had to be scanned."""
         index.add_time_entry()
-        # If the process was killed, this segment might not be synced, and no later write will sync
-        # it. Sync it now, because the next sync of the active segment moves the recovery point past
-        # this segment.
-        yield [FileContent(segment.path())]
+        yield from self._sync_again(segment)
         yield from save_unsaved(self._disk, segment, take_unsaved(index))
         segment.index = None
+
+    def _sync_again(self, segment: Segment) -> Phases[None]:
+        """Write the bytes beyond the recovery point again, and sync them with the file's name.
+
+        A sync alone would not do. After a failed sync, the kernel keeps serving bytes that are not
+        on the disk, and no later sync writes them.
+        """
+        start, self._unsynced_from = self._unsynced_from, None
+        if start is not None:
+            with closing(self._disk.open(segment.path())) as file, unless_full():
+                read = self._progress.counting(file.read)
+                for position in range(start, segment.size, recovery.SCAN_CHUNK_BYTES):
+                    file.write_at(position, read(position, recovery.SCAN_CHUNK_BYTES))
+        parent = self._folder.rpartition("/")[0] or "/"
+        yield [
+            FileContent(segment.path()),
+            DirectoryEntries(self._folder),
+            DirectoryEntries(parent),
+        ]
 
     def _scan_segment(
         self,
@@ -528,6 +570,8 @@ class _Loader:
         )
         self._log_end_offset = end.next_offset
         self._indexed_bytes = end.position - resumed.position
+        if not options.clean and end.position and end.next_offset > options.recovery_point:
+            self._unsynced_from = resumed.position
         return self._check_end(number, segment, following, file, end)
 
     def _check_end(

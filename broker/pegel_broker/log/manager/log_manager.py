@@ -23,7 +23,6 @@ from pegel_broker.log.checkpoint_files import (
 from pegel_broker.log.config import LogConfig
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.directory.log_directory import LogDirectory
-from pegel_broker.log.directory.synced_logs import SyncedList
 from pegel_broker.log.errors import CorruptLogError, LogDirectoryError, LogError
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 from pegel_broker.log.loading.load import Contents, LoadedLog
@@ -155,6 +154,8 @@ class LogManager:
             )
             for name in opened.ignored:
                 checkpoints.mark(name)
+            if opened.logs and not opened.clean:  # Loading has synced the logs.
+                checkpoints.mark(RECOVERY_POINT_FILE)
             checkpoints.on_loaded()
             for path in opened.set_aside:
                 checkpoints.set_aside.add(path)
@@ -169,7 +170,7 @@ class LogManager:
         """
         for checkpoints, opened in zip(self._checkpoints, self._opened, strict=True):
             checkpoints.directory.synced_logs.resume(opened.synced, checkpoints.logs, own, previous)
-            opened.synced = SyncedList()
+            opened.synced = {}
 
     @property
     def loading(self) -> str:
@@ -215,9 +216,10 @@ class LogManager:
         log.on_deleted = self._on_deleted
         self._logs[key] = log
 
-    def await_room(self, resume: Callable[[], None]) -> bool:
-        """Call ``LogDirectory.await_room`` for the first directory that is behind on its writes."""
-        return any(one.directory.await_room(resume) for one in self._checkpoints)
+    @property
+    def is_behind(self) -> bool:
+        """Whether the producers of some logs have to wait; see ``PartitionLog.await_room``."""
+        return any(one.directory.is_behind for one in self._checkpoints)
 
     @property
     def directories(self) -> list[LogDirectory]:

@@ -61,7 +61,8 @@ class Segment:
 
     __slots__ = (
         "_has_lost_writes",
-        "_reopened_lock",
+        "_sync_lock",
+        "_syncing",
         "_writer_lock",
         "base_offset",
         "changed_ms",
@@ -101,9 +102,10 @@ class Segment:
         # A random amount that is subtracted from segment.ms. It is chosen when first needed.
         self.jitter_ms = -1
         self.writer: File | None = None
-        self._writer_lock = threading.Lock()  # keeps ``writer`` open during a sync
-        self._reopened_lock = threading.Lock()
-        self._has_lost_writes = False  # see ``sync_reopened``
+        self._syncing: File | None = None  # the writer, while a sync is using it
+        self._writer_lock = threading.Lock()  # for closing that file
+        self._sync_lock = threading.Lock()
+        self._has_lost_writes = False  # see ``sync``
         self.reader: File | None = None
         # While ``reader`` is open: some entries of the offset index, and the size of the segment
         # when they were read; see ``sample_index``.
@@ -117,45 +119,52 @@ class Segment:
         """Return a copy of this segment without open files, for use after a truncation."""
         other = copy.copy(self)
         other.cut_at, other.synced = _NOT_CUT, 0
-        other.writer = other.reader = None
+        other.writer = other._syncing = other.reader = None
         other.sample, other.sampled_size = b"", 0
         if self.index is not None:
             other.index = self.index.copy()
         return other
 
     def close_writer(self) -> None:
-        """Close the file that appends are written to. Call this only in the write queue."""
+        """Close the file that appends are written to. Call this only in the write queue.
+
+        The appends of all logs wait for that queue. So a sync in progress closes the file instead.
+        """
         if self.writer is not None:
             with self._writer_lock:
-                self.writer.close()
-                self.writer = None
+                writer, self.writer = self.writer, None
+                if writer is not self._syncing:
+                    writer.close()
 
     def sync(self, disk: Disk) -> None:
         """Sync the written batches. Any thread may call this.
 
-        The file that the batches were written to is preferred, because a newly opened one does not
-        report a failed write that another sync has reported already.
+        The kernel reports a lost write only once. So the syncs take turns, and all fail once one
+        has failed.
         """
-        with self._writer_lock:
-            if self.writer is not None:
-                self.writer.sync()
-                return
-        self.sync_reopened(disk)
-
-    def sync_reopened(self, disk: Disk) -> None:
-        """Sync the written batches through a newly opened file. Any thread may call this.
-
-        A save and an append may both sync a closed segment, but the kernel reports a lost write
-        only to the first. So these syncs take turns, and all fail once one has failed.
-        """
-        with self._reopened_lock:
+        with self._sync_lock:
             if self._has_lost_writes:
                 raise SyncError(errno.EIO, "an earlier sync has failed", self.path())
             try:
-                FileContent(self.path()).sync(disk)
+                self._sync(disk)
             except SyncError:
                 self._has_lost_writes = True
                 raise
+
+    def _sync(self, disk: Disk) -> None:
+        """Prefer the file that was written to: a newly opened one may not report a lost write."""
+        with self._writer_lock:
+            writer = self._syncing = self.writer
+        if writer is None:
+            FileContent(self.path()).sync(disk)
+            return
+        try:
+            writer.sync()
+        finally:
+            with self._writer_lock:
+                self._syncing = None
+                if writer is not self.writer:
+                    writer.close()
 
     @property
     def largest_timestamp(self) -> int:

@@ -6,12 +6,15 @@ import asyncio
 import gc
 from itertools import count
 
+from pegel.runtime.callbacks import ignore
 from pegel_broker.log.checkpoint_files import (
     DELETED_DIRECTORY_SUFFIX,
     STRAY_DIRECTORY_SUFFIX,
     renamed_directory_name,
 )
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
+from pegel_broker.log.journal.journal import JournaledLog
+from pegel_broker.log.phases import Phases
 from pegel_broker.log.state import LogState
 
 # Each step of a deletion creates about 25 objects that wait for the disk, and frees more old ones.
@@ -27,6 +30,7 @@ def _collect_if_due() -> None:
 
 def remove_directory(
     state: LogState,
+    journaled: JournaledLog,
     checkpoints: DirectoryCheckpoints,
     done: asyncio.Future[None],
     *,
@@ -35,8 +39,9 @@ def remove_directory(
 ) -> None:
     """Rename the log's directory once the log's queued file operations have finished.
 
-    The future ``done`` completes after the rename. The renamed directory is then removed, unless
-    ``keeps_files`` is true.
+    The renamed directory is then removed, unless ``keeps_files`` is true. The future ``done``
+    completes once the log has also left the journal. Otherwise a replay could give the log's
+    batches to a new replica of the same partition.
     """
     directory = checkpoints.directory
     _collect_if_due()
@@ -54,6 +59,19 @@ def remove_directory(
             segment.close_writer()
 
     def released(_result: None) -> None:
+        # A step of bulk work must not go on in the folder once a new log may have its name.
+        directory.run("bulk", ignore, at_rest, makes_room=True)
+
+    def at_rest(_result: None) -> None:
+        if keeps_files and directory.journal.has(journaled):
+            directory.run_phases(state.folder, sync_segments, rename)
+        else:
+            rename(None)
+
+    def sync_segments() -> Phases[None]:
+        yield [*segments[state.segments.number_of(state.recovery_point) :]]
+
+    def rename(_result: None) -> None:
         checkpoints.rename_away(state.folder, target, renamed)
 
     def renamed(there: bool) -> None:
@@ -62,6 +80,9 @@ def remove_directory(
             checkpoints.set_aside.add(target)
         elif there:
             checkpoints.leftovers.remove_folder(target)
+        directory.journal.leave(journaled, left_journal)
+
+    def left_journal() -> None:
         if not done.done():
             done.set_result(None)
 

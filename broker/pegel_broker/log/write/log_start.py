@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from bisect import bisect_right
+from collections import deque
 from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import groupby
@@ -215,18 +216,21 @@ class LogStart:
         kept = state.segments.all[0]
         if state.aborted:
             state.aborted = replaced_between(state.aborted, 0, kept.base_offset, b"")
-        self._writer.syncer.forget(gone)
         disk = directory.disk
         for segment in gone:
             directory.handles.drop_reader(segment)
-        unremoved = self._unremoved = [*self._unremoved, *gone]
+        self._unremoved = [*self._unremoved, *gone]
+        unremoved = deque(self._unremoved)
 
-        def remove() -> None:
-            if state.deleted:
-                return
-            for segment in unremoved:
-                remove_segment_files(disk, segment)
-            remove_snapshots(disk, state.folder, stale)
+        def remove(may_go_on: Callable[[], bool]) -> bool:
+            while unremoved and not state.deleted:
+                remove_segment_files(disk, unremoved[0])
+                unremoved.popleft()
+                if unremoved and not may_go_on():
+                    return False
+            if not state.deleted:
+                remove_snapshots(disk, state.folder, stale)
+            return True
 
         def release() -> None:
             for segment in gone:
@@ -245,6 +249,9 @@ class LogStart:
                 yield [DirectoryEntries(state.folder)]
 
         def released(_result: None) -> None:
+            self._writer.saver.when_queued(saved)
+
+        def saved() -> None:
             directory.run_phases(state.folder, sync_start, synced, makes_room=True)
 
         def synced(_result: None) -> None:

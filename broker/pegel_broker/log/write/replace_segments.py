@@ -9,6 +9,7 @@ from functools import partial
 from pegel.runtime.disk import DiskResult
 from pegel.runtime.disk_retry import is_temporary
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
+from pegel_broker.log.directory.leftovers import in_one_step
 from pegel_broker.log.producers.aborted_transactions import replaced_between
 from pegel_broker.log.segments.recent_batches import RecentBatches
 from pegel_broker.log.segments.rewriting import SegmentWriter
@@ -52,7 +53,8 @@ def replace_segments(
         if outcome.error is not None and not is_temporary(outcome.error):
             directory.fail(f"{type(outcome.error).__name__}: {outcome.error}")
         for path in compacted.old_files.renamed:
-            checkpoints.leftovers.remove(path, partial(remove_if_there, directory.disk, path))
+            remove = in_one_step(partial(remove_if_there, directory.disk, path))
+            checkpoints.leftovers.remove(path, remove)
         outcome.settle(done)
 
     directory.reads.insist(swap, swapped)

@@ -15,7 +15,6 @@ from functools import partial
 
 from pegel.runtime.callbacks import ignore
 from pegel.runtime.disk import Disk
-from pegel.runtime.disk_progress import expect_sync
 from pegel.runtime.log_events import Event
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.phases import Phases, replace_file
@@ -34,6 +33,7 @@ from pegel_broker.log.segments.segment import (
     take_unsaved,
 )
 from pegel_broker.log.state import LogState
+from pegel_broker.log.write.syncing import LogSyncer
 
 _log = logging.getLogger("pegel.broker")
 
@@ -45,16 +45,6 @@ TAIL_COST = 32 << 20
 # the tail's recovery cost is this multiple of the snapshot's size. That keeps the bytes written by
 # saves in proportion to the bytes appended.
 COST_PER_SNAPSHOT_BYTE = 16
-
-
-@dataclass(frozen=True, slots=True)
-class _ReopenedSegment:
-    """A segment's batches. Their sync does not keep the write queue from closing its file."""
-
-    segment: Segment
-
-    def sync(self, disk: Disk) -> None:
-        self.segment.sync_reopened(disk)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +94,7 @@ class SavePoint:
     ) -> Phases[None]:
         """Write the files of this save point.
 
-        Call this in a disk queue, once the batches below ``offset`` are written.
+        Call this in a disk queue, once the batches below ``offset`` are synced.
 
         ``on_packed`` gets the producer state, packed into the snapshot that is written.
 
@@ -122,12 +112,6 @@ class SavePoint:
             if not self.closes:
                 return
         elif self.size:
-            if segment.synced < self.size:
-                # On a slow disk, a tail grows far beyond ``TAIL_COST`` during the previous save.
-                # The sync also covers the batches that were written after this save point.
-                recent = max(self.tail_bytes, TAIL_COST) + segment.written - self.size
-                expect_sync(min(segment.written - segment.synced, recent))
-                yield [_ReopenedSegment(segment)]
             yield from save_unsaved(disk, segment, self.unsaved)
             yield from save_aborted(disk, segment, self.aborted)
         path = snapshot_path(segment.folder, self.offset)
@@ -142,8 +126,12 @@ class SavePoint:
 class LogSaver:
     """Saves one log, and calls ``on_saved(point)`` once everything up to a save point is synced.
 
+    The sync of the batches is bulk work. Only the small files that follow it go to the background
+    queue, for which clients may wait.
+
     Attributes:
         unwritten: the save points whose batches are not all written yet, oldest first.
+        unsaved_bytes: the bytes of the batches whose saves have begun, but are not done.
     """
 
     __slots__ = (
@@ -151,8 +139,11 @@ class LogSaver:
         "_due_at",
         "_on_saved",
         "_state",
+        "_syncer",
         "_tail_bytes",
+        "_unsynced",
         "_writing",
+        "unsaved_bytes",
         "unwritten",
     )
 
@@ -160,9 +151,11 @@ class LogSaver:
         self,
         state: LogState,
         checkpoints: DirectoryCheckpoints,
+        syncer: LogSyncer,
         on_saved: Callable[[SavePoint], None],
     ) -> None:
         self._state = state
+        self._syncer = syncer
         self._checkpoints = checkpoints
         self._on_saved = on_saved
         # The saver considers a save again once the cost of recovering the tail reaches this value.
@@ -170,6 +163,9 @@ class LogSaver:
         self._tail_bytes = 0
         self._writing: SavePoint | None = None  # the save that the background queue has begun
         self.unwritten: list[SavePoint] = []
+        # The save points that wait for their sync, each with the calls that have to follow it.
+        self._unsynced: list[tuple[SavePoint, list[Callable[[], None]]]] = []
+        self.unsaved_bytes = 0
 
     # --- when ---
 
@@ -226,18 +222,46 @@ class LogSaver:
 
     def on_written(self) -> None:
         """Begin the saves for which all batches are written."""
-        state, directory = self._state, self._checkpoints.directory
+        directory = self._checkpoints.directory
         while self.unwritten and self.unwritten[0].segment.written >= self.unwritten[0].size:
             point = self.unwritten.pop(0)
             if point.closes:
                 directory.run("write", point.segment.close_writer)
+            self._count_unsaved(point.tail_bytes)
+            self._unsynced.append((point, []))
+            if not self._is_synced(point):
+                self._syncer.sync_segments(ignore, is_awaited=False)
+        self.on_synced()
+
+    def _is_synced(self, point: SavePoint) -> bool:
+        return self._syncer.is_synced(point.segment, point.size)
+
+    def on_synced(self) -> None:
+        """Go on with the saves for which all batches are synced."""
+        state, directory = self._state, self._checkpoints.directory
+        while self._unsynced and self._is_synced(self._unsynced[0][0]):
+            point, calls = self._unsynced.pop(0)
             # Write the leader epochs before the save, because recovery rebuilds only the epochs
             # that begin after the last save.
             self._checkpoints.write_epochs(state)
-            directory.count_unsaved(point.tail_bytes)
             directory.run_phases(
                 state.folder, partial(self._write, point), partial(self._saved, point)
             )
+            for call in calls:
+                call()
+
+    def when_queued(self, call: Callable[[], None], *, is_awaited: bool = False) -> None:
+        """Call ``call`` once the saves of the written batches are in the background queue."""
+        if not self._unsynced:
+            call()
+            return
+        self._unsynced[-1][1].append(call)
+        if is_awaited:
+            self._syncer.sync_segments(ignore, is_awaited=True)
+
+    def _count_unsaved(self, size: int) -> None:
+        self.unsaved_bytes += size
+        self._checkpoints.directory.count_unsaved(size)
 
     def _write(self, point: SavePoint) -> Phases[FrozenProducers | None]:
         """Write one save point, and return the producers of its snapshot, if there is one.
@@ -257,7 +281,7 @@ class LogSaver:
 
     def _saved(self, point: SavePoint, packed: FrozenProducers | None) -> None:
         state = self._state
-        self._checkpoints.directory.count_unsaved(-point.tail_bytes)
+        self._count_unsaved(-point.tail_bytes)
         if packed is None or state.deleted:
             return
         state.producers.store.adopt(packed)
@@ -320,3 +344,5 @@ class LogSaver:
     def release(self) -> None:
         """Withdraw any request for a save, because the log is deleted or has failed."""
         self._checkpoints.saves.forget(self)
+        unsynced, self._unsynced = self._unsynced, []
+        self._count_unsaved(-sum(point.tail_bytes for point, _calls in unsynced))

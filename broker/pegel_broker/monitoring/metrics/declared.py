@@ -282,7 +282,9 @@ append_duration = BROKER.histogram(
     SHORT_SECONDS,
 )
 flush_duration = BROKER.histogram(
-    "log_flush_duration_seconds", "Duration of one sync of a log to stable storage.", SHORT_SECONDS
+    "log_flush_duration_seconds",
+    "Duration of one sync to stable storage: a round of the journal, or the segments of a log.",
+    SHORT_SECONDS,
 )
 segments_rolled = BROKER.counter(
     "log_segments_rolled_total", "Segments started because the previous one was full or too old."

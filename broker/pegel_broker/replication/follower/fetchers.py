@@ -1,4 +1,4 @@
-"""All replica fetchers of a broker: up to four for each leader, each with its own connection.
+"""All replica fetchers of a broker: up to three for each leader, each with its own connection.
 
 A fetcher's next request acknowledges the records of all its partitions. So replicas with much to
 copy get other fetchers than the in-sync replicas, for which producers wait. Once a replica has
@@ -30,20 +30,10 @@ SILENCE_MARGIN = 0.5
 
 class FetcherKind(IntEnum):
     REGULAR = auto()
-    # Like the regular fetcher, for topics that sync each write. The regular one would need two more
-    # requests for each sync, to leave the partition out and to add it again.
-    SYNCED = auto()
     # For followers that have returned with a backlog. They copy as fast as they can.
     CATCH_UP = auto()
     # For replicas that a reassignment adds, or that have a quota; see ``throttled.py``.
     THROTTLED = auto()
-
-
-def fetcher_kind(replica: LocalReplica) -> FetcherKind:
-    """Return the kind of fetcher that the configs give this replica, unless it has a backlog."""
-    if replica.throttled:
-        return FetcherKind.THROTTLED
-    return FetcherKind.SYNCED if replica.log.config.flush_messages == 1 else FetcherKind.REGULAR
 
 
 class ReplicaFetchers:
@@ -96,7 +86,7 @@ class ReplicaFetchers:
 
     def follow(self, replica: LocalReplica) -> None:
         """Assign the replica to the right fetcher for its current leader."""
-        self._assign(replica, fetcher_kind(replica))
+        self._assign(replica, FetcherKind.THROTTLED if replica.throttled else FetcherKind.REGULAR)
 
     def _on_backlog(self, replica: LocalReplica) -> None:
         if replica.may_fetch:
@@ -110,7 +100,7 @@ class ReplicaFetchers:
         key = (replica.core.state.leader_id, kind)
         fetcher = self._fetchers.get(key)
         if fetcher is None:
-            is_in_sync = kind in (FetcherKind.REGULAR, FetcherKind.SYNCED)
+            is_in_sync = kind is FetcherKind.REGULAR
             fetcher = self._fetchers[key] = ReplicaFetcher(
                 leader_id=key[0],
                 world=self._world,
@@ -123,12 +113,11 @@ class ReplicaFetchers:
                 on_refused=self._on_refused,
                 on_backlog=self._on_backlog if is_in_sync else None,
                 on_caught_up=None if is_in_sync else self._on_caught_up,
-                is_synced=kind is FetcherKind.SYNCED,
             )
         fetcher.add(replica)
 
     def reassign(self, replica: LocalReplica) -> None:
-        """Move a follower to the right fetcher, after its ``fetcher_kind`` has changed."""
+        """Move a follower to the right fetcher, after its throttling has begun or ended."""
         if replica.may_fetch:
             self.follow(replica)
 

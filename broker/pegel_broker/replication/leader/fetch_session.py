@@ -258,6 +258,11 @@ class FetchSessionCache:
             raise SessionError(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
         return request
 
+    def of_follower(self, session_id: int, peer: str) -> FetchSession | None:
+        """Return the session with this id, if a follower uses it on the connection ``peer``."""
+        session = self._sessions.get(session_id)
+        return session if session and session.privileged and session.peer == peer else None
+
     def on_disconnected(self, peer: str) -> None:
         for session_id in sorted(self._by_peer.get(peer, ())):
             self._close(self._sessions[session_id])

@@ -281,7 +281,7 @@ class ConsumerReader(FetchReader):
 
 
 class FollowerReader(FetchReader):
-    """Reads up to the log end, and takes each fetch offset as the follower's acknowledgement."""
+    """Reads up to the log end, and takes each stored offset as the follower's acknowledgement."""
 
     __slots__ = ()
 
@@ -346,7 +346,7 @@ class FollowerReader(FetchReader):
                 self.pending[number].add_done_callback(partial(_settle_quota, self._context, size))
 
     def _acknowledge(self, item: FetchItem, replica: LocalReplica, *, in_sync: bool) -> None:
-        """Record that the follower has all records from its log start to its fetch offset."""
+        """Record that the follower has all records from its log start to its stored offset."""
         context, plan, core = self._context, self.plan, replica.core
         error = core.on_fetch(
             self.now,
@@ -355,15 +355,32 @@ class FollowerReader(FetchReader):
             item.fetch_offset,
             item.log_start_offset,
             replica.log.state.log_end_offset,
+            item.stored_offset,
         )
         if error:
             return
-        if item.fetch_offset > core.high_watermark:
+        if item.stored_offset > core.high_watermark:
             replica.advance()
         if not in_sync:
             context.isr.consider(replica)
         if replica.delayed_delete_records:
             context.record_deletion.on_progress(replica)
+
+
+def on_follower_stored(
+    context: ReadContext, follower: int, broker_epoch: int, item: FetchItem
+) -> None:
+    """Take the acknowledgement of an item of a fetch session whose stored offset has risen."""
+    replica = context.partitions.find(item)
+    if replica is None or replica.check_follower(follower, item.current_leader_epoch):
+        return
+    core, now, end = replica.core, context.clock.monotonic(), replica.log.state.log_end_offset
+    if not core.on_stored(now, follower, broker_epoch, item.fetch_offset, end, item.stored_offset):
+        return  # The session has yet to read the item, and then takes its stored offset.
+    if item.stored_offset > core.high_watermark:
+        replica.advance()
+    if core.is_out_of_sync(follower):
+        context.isr.consider(replica)
 
 
 def _settle_quota(context: ReadContext, reserved: int, read: asyncio.Future[ReadResult]) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from itertools import groupby
 from operator import attrgetter
 
-from pegel_broker.replication.follower.fetchers import ReplicaFetchers, fetcher_kind
+from pegel_broker.replication.follower.fetchers import ReplicaFetchers
 from pegel_broker.replication.partition.metadata_cache import TRANSACTION_LOGS, MetadataCache
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
@@ -93,10 +93,10 @@ class TopicConfigs:
         values, config = self._metadata.topic_config(topic)
         named = throttled_by_role(values)
         for replica in replicas:
-            kind = fetcher_kind(replica)
+            was_throttled = replica.throttled
             replica.log.update_config(config)
             replica.set_throttled(self._metadata.node_id, *named)
-            if fetcher_kind(replica) is not kind:
+            if replica.throttled != was_throttled:
                 self._fetchers.reassign(replica)
             replica.advance()
 

@@ -63,6 +63,7 @@ class ReplicaRoles:
             # The controller replaces a withdrawn leader without waiting for its lease to end.
             state.resigned |= replica.is_withdrawn
             replica.log.assign_epoch(state.epoch)
+            replica.log.hurry_sync()
             self._isr.watch_lag(replica)
         elif replica.may_fetch:
             self._fetchers.follow(replica)

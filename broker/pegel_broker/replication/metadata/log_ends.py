@@ -44,12 +44,7 @@ def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEn
 
 
 def _stands_still(log: PartitionLog) -> bool:
-    return (
-        log.offline is None
-        and log.ready
-        and log.truncation is None
-        and log.stored_offset == log.log_end_offset
-    )
+    return log.offline is None and log.ready and log.truncation is None and log.state.is_stored
 
 
 def _last_epoch(log: PartitionLog) -> int:

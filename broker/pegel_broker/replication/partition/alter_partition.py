@@ -130,16 +130,17 @@ class AlterPartitionManager:
             self.on_troubled_follower()
 
     def on_troubled_follower(self) -> None:
-        """Check the ISRs, so that producers need not wait for a silent, full or slow follower."""
+        """Check the ISRs, so that producers need not wait for a follower with a ``Trouble``."""
         for replica in self._lagging:
             self._consider_if_waiting(replica)
 
     def _consider_if_waiting(self, replica: LocalReplica) -> None:
-        """Check the ISR if it has a broker that is gone, silent, full or slow."""
+        """Check the ISR if it has a broker that is gone, or has a ``Trouble``."""
         known, links = self._metadata.image.partition(*replica.key), self._links
         if known is None or known.leader != self._metadata.node_id:
             return
-        if any(b in known.isr for b in chain(self._gone, links.silent, links.full, links.slow)):
+        troubled = chain(self._gone, links.silent, links.full, links.slow, links.stalled)
+        if any(broker in known.isr for broker in troubled):
             self.consider(replica)
 
     def watch_lag(self, replica: LocalReplica) -> None:
@@ -179,7 +180,8 @@ class AlterPartitionManager:
         """Check for followers that have become silent, have recovered, or lag."""
         self._look_at_links()
         now = self._clock.monotonic()
-        if self._links.silent:
+        self._look_for_stalls(now)
+        if self._links.silent or self._links.stalled:
             self.on_troubled_follower()
         self._kept_out -= self._gone
         for follower in sorted(f for f in self._kept_out if not self._links.trouble(f, now)):
@@ -196,6 +198,17 @@ class AlterPartitionManager:
         if self._look_timer is not None:
             self._links.pauses.on_timer(now, self._look_at)
         self._links.look(now, self._heard_at())
+
+    def _look_for_stalls(self, now: float) -> None:
+        """Find the followers that fetch, but whose syncs do not end."""
+        links = self._links
+        since = now - links.silence_max
+        links.stalled = set()
+        if links.pauses.awake_since < since:
+            for replica in self._lagging:
+                links.stalled.update(
+                    replica.core.stalled_followers(since, replica.log.stored_offset)
+                )
 
     def _check_lag(self) -> None:
         lagging, self._lagging = self._lagging, {}

@@ -1,4 +1,4 @@
-"""Tracks followers that are cut off, full or slow: they leave the ISR early.
+"""Tracks followers that are cut off, full, slow or stalled: they leave the ISR early.
 
 A broker may reach the controller but not the leader that it follows. Such a broker is not fenced,
 and acks=all would wait for it until ``replica.lag.time.max.ms``. So a silent follower is removed
@@ -34,6 +34,8 @@ class Trouble(IntEnum):
     SILENT = auto()  # It leaves once it has lacked a record for ``silence_max``.
     FULL = auto()  # Its disk is full. It leaves as soon as it lacks a record.
     SLOW = auto()  # It keeps holding up writes, and leaves when a producer waits for it.
+    # A sync has taken it more than ``silence_max``. It leaves when a producer waits for a sync.
+    STALLED = auto()
 
 
 class FollowerLinks:
@@ -48,6 +50,7 @@ class FollowerLinks:
         self.silent: set[int] = set()
         self.pauses = Pauses(TICK)  # of the leader's own process
         self.full: set[int] = set()  # The followers whose disk was full at their last fetch.
+        self.stalled: set[int] = set()
         # The slow followers, each with a description of the delays that it caused.
         self.slow: dict[int, str] = {}
 
@@ -77,4 +80,6 @@ class FollowerLinks:
             return Trouble.FULL
         if follower in self.slow:
             return Trouble.SLOW
+        if follower in self.stalled:
+            return Trouble.STALLED
         return Trouble.ON_PROBATION if self._probations[follower].lasts(now) else None

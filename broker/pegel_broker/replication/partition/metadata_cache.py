@@ -9,7 +9,7 @@ from pegel_broker.log.config import BROKER_SETTINGS, LogConfig
 from pegel_controller.config import (
     Value,
     effective_topic_config,
-    topic_value,
+    is_synced_topic,
     value_now,
 )
 from pegel_controller.metadata import MetadataImage
@@ -59,23 +59,21 @@ class MetadataCache:
             values = effective_topic_config(image, topic, self._static, self.node_id)
             values.update({name: self.value_now(name) for name in BROKER_SETTINGS})
             found = self._found[overrides] = (values, LogConfig.from_values(values))
-        if topic in TRANSACTION_LOGS and self._syncs_transactions():
+        if topic in TRANSACTION_LOGS and found[1].write_caching and self._syncs_transactions():
             if topic == _TRANSACTION_STATE:
-                return found[0], replace(found[1], flush_messages=1)
+                return found[0], replace(found[1], write_caching=False)
             return found[0], replace(found[1], flush_transactions=True)
         return found
 
     def _syncs_transactions(self) -> bool:
-        """Whether some topic syncs every write, and so expects to survive a power cut whole.
+        """Whether some topic syncs every write, although the brokers' default is not to.
 
         The decisions and the offsets of that topic's transactions then have to survive as well.
         """
         if self._has_synced_topics is None:
             self._has_synced_topics = any(
-                kind == RESOURCE_TOPIC
-                and "flush.messages" in values
-                and topic_value(self.image, name, "flush.messages", self._static) == 1
-                for (kind, name), values in self.image.configs.items()
+                kind == RESOURCE_TOPIC and is_synced_topic(self.image, name, self._static)
+                for kind, name in self.image.configs
             )
         return self._has_synced_topics
 

@@ -186,4 +186,4 @@ class ReplicaPace:
     def _end_at(self, replica: LocalReplica, broker: int) -> int:
         if broker == self._metadata.node_id:
             return replica.log.stored_offset
-        return replica.core.follower_end_offset(broker)
+        return replica.core.follower_stored_offset(broker)

@@ -38,6 +38,10 @@ else:  # Python 3.11 has no defaults
     Requested, Fetched = TypeVar("Requested"), TypeVar("Fetched")
 
 
+# Kafka numbers its tagged fields from 0. This is the highest tag that takes one byte.
+STORED_OFFSET_TAG = 127
+
+
 class ReplicaState(Struct):
     replica_id: int = int32("15+", -1)
     replica_epoch: int = int64("15+", -1)
@@ -52,6 +56,8 @@ class FetchPartition(Struct):
     partition_max_bytes: int = int32("0+")
     replica_directory_id: uuid.UUID = uuid_("17+", tag=0)
     high_watermark: int = int64("18+", 2**63 - 1, tag=1)
+    # Only Pegel's followers send this, if they have not synced everything below ``fetch_offset``.
+    stored_offset: int = int64("12+", -1, tag=STORED_OFFSET_TAG)
 
 
 class FetchTopic(Struct):

@@ -88,7 +88,9 @@ class _OwnBrokers(BreakableCluster):
 def _brokers(version: str, count: int, data: Path, settings: Mapping[str, str]) -> Brokers:
     """Raises ClusterError: the package that starts Apache Kafka is not installed."""
     if not version:
-        return _OwnBrokers(count, data, _OWN_SETTINGS | dict(settings))
+        own = _OwnBrokers(count, data, _OWN_SETTINGS | dict(settings))
+        own.skips_syncs = True
+        return own
     for entry in entry_points(group="pegel.testing.clusters", name="kafka"):
         found: Brokers = entry.load()(version, count, settings)
         return found

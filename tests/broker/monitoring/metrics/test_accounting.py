@@ -136,8 +136,8 @@ def test_the_log_says_why_a_request_was_slow(
 ) -> None:
     leader = Leader(4, 0, 0, (1, 2, 3), (1, 2, 3))
     leader.followers = {
-        2: ReplicaProgress(0.0, fetched_at=1.0),
-        3: ReplicaProgress(0.0, fetched_at=2.0),
+        2: ReplicaProgress(0.0, confirmed_at=1.0),
+        3: ReplicaProgress(0.0, confirmed_at=2.0),
     }
     counted = _accounting(1.0, SimpleNamespace(core=SimpleNamespace(state=leader)))
     slot = _slot(counted.by_api[ApiKey.PRODUCE], *times)

@@ -43,6 +43,7 @@ REFUSED = {
     ApiKey.ADD_RAFT_VOTER: _EVERYBODYS,
     ApiKey.REMOVE_RAFT_VOTER: _EVERYBODYS,
     ApiKey.WRITE_TXN_MARKERS: "only brokers send it",
+    ApiKey.CONFIRM_STORED: "only brokers send it",
     ApiKey.DESCRIBE_EVENTS: "it would show the history of other tests' topics",
     ApiKey.CHECK_REPLICA: "it would show the files of the shared cluster",
     ApiKey.DESCRIBE_LEVELS: "it would show other tests' topics",

@@ -1,0 +1,113 @@
+"""Creates, writes and removes the two files of a directory's journal. Everything here blocks.
+
+The files exist from the first round until the next clean stop, or until the next start has replayed
+them. Meanwhile, ``meta.properties`` ends with ``JOURNAL_MARK``, which earlier releases refuse.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import closing
+
+from pegel.runtime.disk import Disk, File
+from pegel_broker.log.checkpoint_files import (
+    JOURNAL_FILES,
+    JOURNAL_MARK,
+    META_PROPERTIES_FILE,
+    without_journal_mark,
+)
+from pegel_broker.log.journal.format import BLOCK, Lap, decode_head, encode_head
+from pegel_broker.log.segments.segment import remove_leftover
+
+# The size of a new file: its head, and the block that follows its last round.
+EMPTY_BYTES = 2 * BLOCK
+# During its first lap, a file grows by this many zeros at a time. A sync of bytes that were written
+# before needs only one flush, because the file system has nothing of its own to write.
+GROWTH_BYTES = 256 << 10
+
+
+class JournalFiles:
+    """The files of the journal in the directory ``path``. Only one thread may use them."""
+
+    def __init__(self, disk: Disk, path: str) -> None:
+        self._disk = disk
+        self._path = path
+        self._open: list[File] = []
+        self._sizes = [EMPTY_BYTES, EMPTY_BYTES]
+
+    def create(self, laps: Sequence[Lap]) -> None:
+        """Create and open the files, unless that has been done."""
+        if self._open:
+            return
+        disk = self._disk
+        paths = [f"{self._path}/{name}" for name in JOURNAL_FILES]
+        for path, lap in zip(paths, laps, strict=True):
+            disk.write_file(path, encode_head(lap).ljust(EMPTY_BYTES, b"\0"))
+        _end_meta_properties_with(disk, self._path, JOURNAL_MARK)
+        first = disk.open(paths[0])
+        try:
+            self._open = [first, disk.open(paths[1])]
+        except OSError:
+            first.close()
+            raise
+
+    def grow(self, number: int, size: int) -> None:
+        """Fill a file with zeros up to ``size`` bytes."""
+        file, before = self._open[number], self._sizes[number]
+        file.write_at(before, bytes(size - before))
+        file.sync()
+        self._sizes[number] = size
+
+    def write(self, number: int, position: int, blocks: bytes) -> None:
+        """Overwrite a part of a file, durably."""
+        file = self._open[number]
+        file.write_at(position, blocks)
+        file.sync()
+
+    def close(self) -> None:
+        files, self._open = self._open, []
+        for file in files:
+            file.close()
+
+
+def is_marked(disk: Disk, path: str) -> bool:
+    """Whether ``meta.properties`` says that the directory has a journal."""
+    return disk.read_file(f"{path}/{META_PROPERTIES_FILE}").endswith(JOURNAL_MARK)
+
+
+def laps_of_files(disk: Disk, path: str) -> Mapping[str, Lap | None]:
+    """Return the journal's existing files, oldest first, with their laps; None if it is damaged."""
+    laps: dict[str, Lap | None] = {}
+    for name in JOURNAL_FILES:
+        if disk.exists(file_path := f"{path}/{name}"):
+            with closing(disk.open(file_path)) as file:
+                laps[file_path] = decode_head(file.read(0, BLOCK))
+    return dict(sorted(laps.items(), key=lambda item: item[1] or Lap(0, 0)))
+
+
+def remove_journal(disk: Disk, path: str) -> None:
+    """Remove the directory's journal, if it has one. The segments must have all of its batches.
+
+    The files are emptied first, and the older one before the newer one. So a crash at any moment
+    leaves no entry without the later ones that cancel it, and no entry without the mark.
+    """
+    laps = laps_of_files(disk, path)
+    for file_path, lap in laps.items():
+        if lap is not None:
+            with closing(disk.open(file_path)) as file:
+                file.write_at(0, encode_head(lap._replace(number=lap.number + 2)))
+                file.sync()
+    _end_meta_properties_with(disk, path, b"")
+    for file_path in laps:
+        remove_leftover(disk, file_path)
+
+
+def _end_meta_properties_with(disk: Disk, path: str, mark: bytes) -> None:
+    """Add or remove the mark. The file is changed in place, because its identity must stay."""
+    with closing(disk.open(f"{path}/{META_PROPERTIES_FILE}")) as file:
+        data = file.read(0, file.size())
+        size = len(without_journal_mark(data))
+        if len(data) > size or mark:
+            file.truncate(size)
+            file.write_at(size, mark)
+            file.sync()

@@ -1,0 +1,131 @@
+"""Reads a directory's journal at the start, and restores the batches that a power cut has cost.
+
+The replay only appends batches that continue a log's end. So it is not affected by rolled segments,
+retention or compaction, and it can be repeated. Everything here blocks.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import closing
+from dataclasses import dataclass, field
+from uuid import UUID
+
+from pegel.protocol.record_batch.batch import read_header
+from pegel.runtime.disk import Disk
+from pegel_broker.log.checkpoint_files import JOURNAL_FILES, UNREPLAYED_FILE
+from pegel_broker.log.journal import format as journal_format
+from pegel_broker.log.journal.files import is_marked, laps_of_files
+from pegel_broker.log.journal.format import BLOCK, Damage, Entry, Lap
+from pegel_broker.log.results import Buffer
+from pegel_broker.log.segments.segment import read_if_there
+
+_ONLY_LAP = Lap(0, 0)  # of the file that a damaged log keeps
+
+
+@dataclass(slots=True)
+class Stretch:
+    """Consecutive batches of one log. They continue a log that ends within these offsets."""
+
+    start_offset: int
+    end_offset: int
+    batches: bytearray
+
+
+@dataclass(frozen=True, slots=True)
+class JournaledBatches:
+    """What the journal has for the log in ``folder``. ``was_kept``: see ``keep``."""
+
+    folder: str
+    key: bytes
+    stretches: Sequence[Stretch]
+    was_kept: bool
+
+    def append_missing(self, disk: Disk, segment_path: str, end: int) -> int:
+        """Append the batches that continue a log which ends at ``end``, and return its new end."""
+        missing: list[Buffer] = []
+        for stretch in self.stretches:
+            if stretch.start_offset <= end < stretch.end_offset:
+                position = 0
+                while (header := read_header(stretch.batches, position)).next_offset <= end:
+                    position += header.size
+                missing.append(memoryview(stretch.batches)[position:])
+                end = stretch.end_offset
+        if missing:
+            with closing(disk.open(segment_path, create=True)) as file:
+                file.append(missing)
+        return end
+
+    def keep(self, disk: Disk) -> None:
+        """Keep the batches of a damaged log in its folder, for the start that can load the log."""
+        parts: list[Buffer] = []
+        for stretch in self.stretches:
+            offsets, batches = (stretch.start_offset, stretch.end_offset), stretch.batches
+            parts += [journal_format.entry_header(self.key, *offsets, len(batches)), batches]
+        if parts:
+            head = journal_format.encode_head(_ONLY_LAP)
+            only_round = journal_format.encode_round(_ONLY_LAP, BLOCK, parts)
+            disk.write_file(f"{self.folder}/{UNREPLAYED_FILE}", head + only_round + bytes(BLOCK))
+
+    def on_replayed(self, disk: Disk) -> None:
+        """Remove what ``keep`` has written, because the log is loaded and synced."""
+        if self.was_kept:
+            disk.remove(f"{self.folder}/{UNREPLAYED_FILE}")
+            disk.sync_directory(self.folder)
+
+
+@dataclass(slots=True)
+class FoundJournal:
+    """What a journal has for each log, by the log's key, oldest first.
+
+    ``damage`` names each place at which synced records may be missing.
+    """
+
+    stretches: dict[bytes, list[Stretch]] = field(default_factory=dict)
+    damage: list[str] = field(default_factory=list)
+
+    def take(self, disk: Disk, folder: str, topic_id: UUID, partition: int) -> JournaledBatches:
+        """Return the batches of one log, including those that an earlier start has kept."""
+        key = journal_format.key_of(topic_id, partition)
+        kept, path = FoundJournal(), f"{folder}/{UNREPLAYED_FILE}"
+        if (data := read_if_there(disk, path)) is not None:
+            kept.read_file(path, data, _ONLY_LAP)
+        stretches = kept.stretches.get(key, []) + self.stretches.pop(key, [])
+        return JournaledBatches(folder, key, stretches, was_kept=data is not None)
+
+    def read_file(self, path: str, data: bytes, lap: Lap) -> None:
+        for found in journal_format.read_entries(data, lap):
+            if isinstance(found, Damage):
+                self.damage.append(f"{path}, byte {found.position}: {found.problem}")
+            elif found.is_void:
+                self.stretches.pop(found.key, None)
+            else:
+                self._add(found)
+
+    def _add(self, entry: Entry) -> None:
+        stretches = self.stretches.setdefault(entry.key, [])
+        if stretches and stretches[-1].end_offset == entry.start_offset:
+            stretches[-1].end_offset = entry.end_offset
+            stretches[-1].batches += entry.batches
+        else:
+            # The first batch of an empty replica may begin before the log's start offset.
+            start_offset = min(entry.start_offset, read_header(entry.batches).base_offset)
+            stretches.append(Stretch(start_offset, entry.end_offset, bytearray(entry.batches)))
+
+
+def read_journal(disk: Disk, path: str) -> FoundJournal:
+    """Read the journal of the log directory ``path``; the result is empty if there is none."""
+    journal, laps = FoundJournal(), laps_of_files(disk, path)
+    for file, lap in laps.items():
+        if lap is None:
+            journal.damage.append(f"{file}: the first block is invalid")
+        else:
+            journal.read_file(file, disk.read_file(file), lap)
+    if is_marked(disk, path):
+        files = [f"{path}/{name}" for name in JOURNAL_FILES]
+        journal.damage += [f"{file} is missing" for file in files if file not in laps]
+    elif journal.stretches:
+        # A release without a journal may have truncated or replaced the logs since.
+        problem = f"{path}: the journal was not replayed before meta.properties was replaced"
+        return FoundJournal(damage=[problem])
+    return journal
