@@ -29,8 +29,8 @@ from pegel_tools.cli.shared.value_types import NODE, SECONDS, Directory
 _sync_option = click.option(
     "--sync/--no-sync",
     default=None,
-    help="Whether records are synced to disk before they are acknowledged. Writes are slower "
-    "then, but none is lost if all hosts lose power at once. [default: as before, or --no-sync]",
+    help="With --no-sync, acks=all waits for no disk (write.caching=true), and records may be lost "
+    "if all hosts lose power at once. [default: as before, or --sync]",
 )
 _registry_option = click.option(
     "--registry/--no-registry",
@@ -97,8 +97,7 @@ def plan(
     which has your settings for all hosts. Hosts, options, ids, keys and passwords stay.
 
     \b
-    pegel deploy plan broker-1 broker-2 broker-3 --sync \\
-      --package dist/pegel-*.whl
+    pegel deploy plan broker-1 broker-2 broker-3 --package dist/pegel-*.whl
     for host in broker-1 broker-2 broker-3; do
       tar -C pegel-hosts/$host -c . |
         ssh root@$host 'rm -rf pegel && mkdir pegel &&
@@ -174,7 +173,7 @@ def kubernetes(output: Path, sync: bool | None, **options: str | int | None) -> 
     of its server.properties. Other options, keys, passwords and your own settings stay.
 
     \b
-    pegel deploy kubernetes --image registry.example/pegel:VERSION --sync
+    pegel deploy kubernetes --image registry.example/pegel:VERSION
     kubectl apply --kustomize pegel-kubernetes
     """
     given = {name: value for name, value in options.items() if value is not None}

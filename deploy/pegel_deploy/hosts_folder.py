@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
+from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.local_cluster.layout import new_cluster_id
 from pegel_broker.security.certificate_authority import needs_renewal
 from pegel_deploy import files, settings
@@ -212,7 +213,7 @@ class _Settings:
             host: settings.parsed(host.settings_path, text) for host, text in self.texts.items()
         }
         self._without_effect: list[str] = []
-        self._check(plan)
+        self._configs = self._check(plan)
 
     def _share_what_all_have(self) -> list[str]:
         shared = self._shared_before
@@ -237,7 +238,7 @@ class _Settings:
             rack=self._own_settings(first).get("broker.rack"),
         )
 
-    def _check(self, plan: ClusterPlan) -> None:
+    def _check(self, plan: ClusterPlan) -> list[NodeConfig]:
         configs = {}
         for host, text in self.texts.items():
             settings.refuse_to_overwrite(host.settings_path, self._before[host], text, SHARED_FILE)
@@ -254,6 +255,7 @@ class _Settings:
             }
             self._without_effect += settings.without_effect(configs[host], parts)
         planning.check_apart(configs)
+        return list(configs.values())
 
     def notes(self) -> Iterator[str]:
         if self._moved:
@@ -263,7 +265,7 @@ class _Settings:
         before = [settings.parsed("", text) for text in self._before.values() if text]
         yield from planning.too_late(before, self.by_node.values())
         yield from planning.demoted_admin(self.by_node.values())
-        yield settings.power_failure(self.by_node.values())
+        yield settings.power_failure(self._configs)
 
 
 def _notes(plan: ClusterPlan, options: Options) -> Iterator[str]:

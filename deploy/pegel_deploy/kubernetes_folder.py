@@ -74,7 +74,7 @@ def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -
     }.items():
         save(output / name, content)
     _write_secrets(output / "secrets", authority, options)
-    return [*notes, settings.power_failure([found])]
+    return [*notes, settings.power_failure([config])]
 
 
 def _write_secrets(folder: Path, authority: Authority, options: Options) -> None:

@@ -16,6 +16,9 @@ from pegel_broker.config.synonyms import names_of, why_outranked
 from pegel_broker.node.configuration import checked_config
 from pegel_controller.config import broker_key
 from pegel_controller.config.kinds import LONG_MAX
+from pegel_controller.config.resolution import value_now
+from pegel_controller.config.topic_keys import syncs_each_write
+from pegel_controller.metadata import MetadataImage
 
 SHARED_FILE = "cluster.properties"
 SHARED_HEADER = """\
@@ -24,7 +27,8 @@ SHARED_HEADER = """\
 
 """
 OWN = "# Your own settings. They win over those above, and stay when this file is written again."
-SYNC_KEY = "log.flush.interval.messages"
+CACHING_KEY = "write.caching"
+FLUSH_KEY = "log.flush.interval.messages"
 # These tell nodes apart, so one value for all of them cannot be meant.
 OF_ONE_NODE = frozenset(
     (
@@ -42,7 +46,12 @@ OF_ONE_NODE = frozenset(
 
 Sections = dict[str, dict[str, str]]  # settings by the comment above them
 
-_SYNC_COMMENT = f"""\
+_NO_SYNC = f"""\
+# --no-sync: if all hosts lose power at once, the newest acknowledged records may be lost.
+{CACHING_KEY}=true
+"""
+# In a folder of 0.8.0, this comment tells the site's choice from a value that Kafka left behind.
+_CHOICE_OF_0_8 = f"""\
 # If all hosts lose power at once: with 1 (--sync), every acknowledged record is kept; with
 # {LONG_MAX} (--no-sync), the newest ones may be lost.
 """
@@ -199,26 +208,35 @@ def exceptions(own_by_node: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
 
 
 def with_sync(text: str, sync: bool | None) -> str:
-    """The operator's settings with the choice of ``--sync`` or ``--no-sync``, if there is one."""
+    """The operator's settings with the choice of ``--sync`` or ``--no-sync``, or as before."""
+    flush_lines, without_flush = split_off(text, [FLUSH_KEY])
+    flushes_each = properties_file.parse(flush_lines).get(FLUSH_KEY, "").strip() == "1"
+    if _CHOICE_OF_0_8 in flush_lines and f"{FLUSH_KEY}={LONG_MAX}\n" in flush_lines:
+        text = without_flush
+        sync = False if sync is None else sync
     if sync is None:
         return text
-    line = f"{SYNC_KEY}={1 if sync else LONG_MAX}\n"
-    if SYNC_KEY not in properties_file.parse(text):
-        return with_lines(text, _SYNC_COMMENT + line)
-    return _ENTRY.sub(
-        lambda entry: entry["comments"] + line if _key(entry) == SYNC_KEY else entry[0], text
+    if sync:
+        return split_off(text, [CACHING_KEY])[1]
+    _, rest = split_off(text, [CACHING_KEY, FLUSH_KEY] if flushes_each else [CACHING_KEY])
+    return with_lines(rest, _NO_SYNC)
+
+
+def power_failure(nodes: Collection[NodeConfig]) -> str:
+    """What a power failure of the whole site costs these nodes."""
+    if all(map(_syncs_by_default, nodes)):
+        return "if all hosts lose power at once, every record acknowledged with acks=all is kept"
+    return (
+        "if all hosts lose power at once, the newest acknowledged records may be lost "
+        f"({CACHING_KEY}=true); --sync keeps them"
     )
 
 
-def power_failure(nodes: Collection[Mapping[str, str]]) -> str:
-    """What a power failure of the whole site costs nodes with these valid settings."""
-    chosen = [settings.get(SYNC_KEY) for settings in nodes]
-    if all(value is not None and int(value) == 1 for value in chosen):
-        return "if all hosts lose power at once, every acknowledged record is kept (--sync)"
-    risk = "if all hosts lose power at once, the newest acknowledged records may be lost"
-    if None not in chosen:
-        return f"{risk} (--no-sync)"
-    return f"{risk}: choose --sync to keep them, which slows writes, or --no-sync to accept this"
+def _syncs_by_default(node: NodeConfig) -> bool:
+    caching, flush = (
+        value_now(MetadataImage(), node.settings, k) for k in (CACHING_KEY, FLUSH_KEY)
+    )
+    return syncs_each_write(caching, flush)
 
 
 def _key(entry: re.Match[str]) -> str:

@@ -181,7 +181,7 @@ BROKER = Dashboard(
                     "histogram_quantile(0.99, sum by (le, instance) (rate("
                     f"pegel_log_flush_duration_seconds_bucket{{{N}}}{RATE})))",
                     "p99",
-                    "no syncs: flush.messages and flush.ms are not set, as by default in Kafka",
+                    "no syncs: nothing is written, or the topics have write.caching=true",
                 ),
             ),
             "s",

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from grafana.boards.tiles import (
     ACTIVE_CONTROLLERS,
     FENCED,
@@ -34,6 +36,15 @@ _WHERE = f'label_join({_NODE}, "where", " ", "id", "instance", "group", "topic")
 _CLOSED = f'sum(rate(pegel_protocol_errors_total{{{N},listener="client"}}{RATE}) + rate(pegel_connections_refused_total{{{N}}}{RATE})) > 0'
 # Tools get that code while they find out the type of a group.
 _ERRORS = f'pegel_request_errors_total{{{N},error!="GROUP_ID_NOT_FOUND"}}'
+
+
+def _quantiles(buckets: str, *further: float, name: str = "") -> Iterator[Query]:
+    """The median, the 99th percentile and ``further`` quantiles of a histogram."""
+    for quantile in 0.5, 0.99, *further:
+        yield q(
+            f"histogram_quantile({quantile}, sum by (le) (rate({buckets}{RATE})))",
+            f"{name}p{quantile * 100:g}",
+        )
 
 
 def _by_topic(metric: str) -> tuple[Query, ...]:
@@ -115,18 +126,15 @@ CLUSTER = Dashboard(
             "compare with bytes in: perhaps the size of records changed.",
         ),
         Panel(
-            "Produce: time until acknowledged",
-            tuple(
-                q(
-                    f"histogram_quantile({quantile}, sum by (le) (rate("
-                    f'pegel_request_duration_seconds_bucket{{{N},api="Produce"}}{RATE})))',
-                    f"p{quantile * 100:g}",
-                )
-                for quantile in (0.5, 0.99, 0.999)
+            "Produce: time until acknowledged, and of one sync",
+            (
+                *_quantiles(f'pegel_request_duration_seconds_bucket{{{N},api="Produce"}}', 0.999),
+                *_quantiles(f"pegel_log_flush_duration_seconds_bucket{{{N}}}", name="one sync, "),
             ),
             "s",
-            "milliseconds; p99 a few times p50.",
-            "see which phase grew on the broker dashboard, then runbook: PegelSlowRequests.",
+            "milliseconds; p99 a few times p50. With acks=all, two or three syncs are part of it.",
+            "if the syncs grew too, runbook: PegelSlowFsync. Otherwise see which phase grew on the "
+            "broker dashboard, then runbook: PegelSlowRequests.",
         ),
         Panel(
             "Lag in seconds, by group and topic",

@@ -1,4 +1,4 @@
-"""``pegel bench --sync`` syncs each write, and says what the disk's flush takes."""
+"""The bench measures the default syncs, says which side syncs, and what a flush takes."""
 
 import json
 import subprocess
@@ -8,6 +8,8 @@ import pytest
 from click.testing import CliRunner
 
 from pegel_bench.cli import bench
+from pegel_bench.systems.durability import planned, waits_for_disk
+from pegel_bench.systems.targets import Target
 
 
 def test_a_contradicting_topic_setting_is_refused():
@@ -16,11 +18,35 @@ def test_a_contradicting_topic_setting_is_refused():
     assert "--sync means flush.messages=1" in result.output
 
 
+@pytest.mark.parametrize(
+    ("version", "settings", "topic_config", "syncs"),
+    [
+        ("Pegel", {}, {}, "acks=all waits for the disks"),
+        ("Pegel", {"log.flush.interval.messages": "10000"}, {}, "acks=all waits for the disks"),
+        ("Pegel", {"write.caching": "TRUE"}, {}, "writes are not synced"),
+        ("Pegel", {"write.caching": "true"}, {"flush.messages": "1"}, "each write is synced"),
+        ("Apache Kafka", {}, {}, "writes are not synced"),
+    ],
+)
+def test_each_side_is_named_with_its_own_default(version, settings, topic_config, syncs):
+    entries = planned(Target("t", "", version, cluster=object(), settings=settings), topic_config)
+    assert entries["syncs"] == syncs
+    assert waits_for_disk(entries) is (syncs != "writes are not synced")
+
+
 @pytest.mark.ci
 @pytest.mark.process
-def test_a_run_syncs_its_topics_and_measures_the_disk():
-    options = "latency --sync --brokers 1 --acks all --seconds 0.2 --warm-up 0 --json"
+@pytest.mark.parametrize(
+    ("option", "syncs"),
+    [
+        ("", "acks=all waits for the disks"),
+        ("--sync", "each write is synced"),
+        ("--no-sync", "writes are not synced"),
+    ],
+)
+def test_a_run_that_syncs_measures_the_disk(option, syncs):
+    options = f"latency {option} --brokers 1 --acks all --seconds 0.2 --warm-up 0 --json"
     command = [sys.executable, "-m", "pegel", "bench", *options.split()]
     report = json.loads(subprocess.check_output(command))
-    assert "flush_ms" in report["setup"]
-    assert report["targets"]["pegel"]["durability"] == "every acknowledged batch is synced"
+    assert ("flush_ms" in report["setup"]) is (option != "--no-sync")
+    assert report["targets"]["pegel"]["syncs"] == syncs

@@ -202,7 +202,7 @@ def test_settings_that_were_added_on_the_host_are_not_lost(
 
 
 def test_a_node_stops_only_if_the_cluster_can_spare_it(planned: FakeHost) -> None:
-    _plan(planned, "--sync")
+    _plan(planned, "--no-sync")
     planned.health = {"health": "unknown", "refused": "wrong password"}
     assert "wrong password" in planned.refusal()
     planned.health = ONE_IS_DOWN

@@ -175,12 +175,12 @@ def _stateful_set(output: Path) -> dict[str, Any]:
 
 
 def test_options_stay_until_they_are_given_again(tmp_path: Path) -> None:
-    chosen = "--namespace=logs --nodes=5 --storage=1Ti --storage-class=fast --sync"
+    chosen = "--namespace=logs --nodes=5 --storage=1Ti --storage-class=fast --no-sync"
     assert "give it with --image" in _again(tmp_path)
     assert _plan(tmp_path, *chosen.split()) == ""
     files = [tmp_path / name for name in ("pegel.yaml", "server.properties", "kustomization.yaml")]
     before = [file.read_text() for file in files]
-    assert "every acknowledged record is kept" in _again(tmp_path)
+    assert "may be lost (write.caching=true)" in _again(tmp_path)
     assert [file.read_text() for file in files] == before
     assert "--cascade=orphan" in _again(tmp_path, "--storage=2Ti")
     (claim,) = _stateful_set(tmp_path)["volumeClaimTemplates"]

@@ -14,7 +14,7 @@ from pegel.runtime.parsing import properties_file
 from pegel_bench.chaos.releases import RELEASES, missing
 from pegel_deploy import hosts_folder
 from pegel_deploy.files import read
-from pegel_deploy.settings import SYNC_KEY, split_off, with_sync
+from pegel_deploy.settings import CACHING_KEY, FLUSH_KEY, split_off, with_sync
 from pegel_tools.cli.main import pegel as command
 from tests.deploy.fake_host import first_package
 
@@ -65,9 +65,9 @@ def output(tmp_path: Path) -> Path:
 @pytest.mark.ci
 def test_added_brokers_get_the_settings_for_all_hosts(output: Path) -> None:
     (output / SHARED).write_bytes("# für immer\r\nlog.retention.hours = -1".encode("utf-8-sig"))
-    _plan(output, *HOSTS, "h4", "--brokers=2", "--sync")
+    _plan(output, *HOSTS, "h4", "--brokers=2", "--no-sync")
     assert _values(output, "log.retention.hours") == ["-1"] * 8
-    assert _values(output, SYNC_KEY) == ["1"] * 8
+    assert _values(output, CACHING_KEY) == ["true"] * 8
     (output / SHARED).write_text("")
     _plan(output)
     assert _values(output, "log.retention.hours") == [None] * 8
@@ -147,13 +147,36 @@ def test_hosts_get_the_packages_that_their_settings_need(output: Path) -> None:
 
 
 @pytest.mark.ci
-def test_the_plan_asks_about_power_failures_until_there_is_a_choice(output: Path) -> None:
-    assert "choose --sync" in _plan(output)
-    _plan(output, "--sync")
-    assert "every acknowledged record is kept" in _plan(output)
+def test_a_site_syncs_unless_it_chooses_not_to(output: Path) -> None:
+    assert "acks=all is kept" in _plan(output)
     _plan(output, "--no-sync")
-    assert "may be lost (--no-sync)" in _plan(output)
-    assert (output / SHARED).read_text().count(SYNC_KEY) == 1
+    assert "may be lost (write.caching=true)" in _plan(output)
+    _plan(output, "--no-sync")
+    assert (output / SHARED).read_text().count(CACHING_KEY) == 1
+    assert "acks=all is kept" in _plan(output, "--sync")
+    assert CACHING_KEY not in (output / "h1/etc/server.properties").read_text()
+
+
+NEVER = str(2**63 - 1)
+COMMENT_OF_0_8 = f"""\
+# If all hosts lose power at once: with 1 (--sync), every acknowledged record is kept; with
+# {NEVER} (--no-sync), the newest ones may be lost.
+"""
+
+
+@pytest.mark.parametrize(
+    ("before", "sync", "after"),
+    [
+        (f"{COMMENT_OF_0_8}{FLUSH_KEY}={NEVER}\n", None, {CACHING_KEY: "true"}),
+        (f"{COMMENT_OF_0_8}{FLUSH_KEY}={NEVER}\n", True, {}),
+        (f"{COMMENT_OF_0_8}{FLUSH_KEY}=1\n", None, {FLUSH_KEY: "1"}),
+        (f"{COMMENT_OF_0_8}{FLUSH_KEY}=1\n", False, {CACHING_KEY: "true"}),
+        (f"{FLUSH_KEY}={NEVER}\n", None, {FLUSH_KEY: NEVER}),
+        (f"{FLUSH_KEY}=10000\n", False, {FLUSH_KEY: "10000", CACHING_KEY: "true"}),
+    ],
+)
+def test_a_choice_in_0_8_stays_but_a_value_from_kafka_is_none(before, sync, after) -> None:
+    assert properties_file.parse(with_sync(before, sync)) == after
 
 
 def test_an_interrupted_first_run_is_completed_with_all_controllers(
@@ -203,7 +226,7 @@ def test_moving_lines_changes_no_setting() -> None:
         "{}=\\\n#d\n",
         "!\n",
     ]
-    keys = ["a", "b", "c", SYNC_KEY]
+    keys = ["a", "b", "c", CACHING_KEY]
     for seed in range(300):
         draw = random.Random(seed)
         text = "".join(draw.choice(pieces).format(draw.choice(keys)) for _ in range(8))
@@ -212,7 +235,7 @@ def test_moving_lines_changes_no_setting() -> None:
         taken, rest = map(properties_file.parse, split_off(text, chosen))
         assert taken == {key: value for key, value in whole.items() if key in chosen}, seed
         assert rest == {key: value for key, value in whole.items() if key not in chosen}, seed
-        assert properties_file.parse(with_sync(text, True)) == whole | {SYNC_KEY: "1"}, seed
+        assert properties_file.parse(with_sync(text, False)) == whole | {CACHING_KEY: "true"}, seed
 
 
 def test_a_setting_that_all_hosts_have_becomes_shared(output: Path) -> None:

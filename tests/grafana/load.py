@@ -36,7 +36,7 @@ class Load(ExitStack):
         self.callback(server.shutdown)
         self.address = f"127.0.0.1:{server.server_port}"
         self._client = self.enter_context(pegel.Client(self._bootstrap))
-        config = {"min.insync.replicas": "2", "flush.messages": "50"}
+        config = {"min.insync.replicas": "2"}
         self._client.create_topic(TOPIC, partitions=PARTITIONS, replication=3, config=config)
         portions = [[Record(TOPIC, number, b"x" * 200)] * 20 for number in range(PARTITIONS)]
         self._checks = [self.enter_context(in_background(self._read))]

@@ -112,6 +112,12 @@ class Scene:
         return next(i for i in self.cluster.nodes if i != active and i not in taken)
 
 
+def _with_real_syncs(data_dir: Path | None) -> LocalCluster:
+    cluster = LocalCluster(brokers=3, settings=SETTINGS, data_dir=data_dir)
+    cluster.skips_syncs = False  # a trial makes them slow
+    return cluster
+
+
 @contextmanager
 def scene(
     directory: Path,
@@ -122,7 +128,7 @@ def scene(
 ) -> Iterator[Scene]:
     """Three brokers, or those of a cluster that has yet to be started."""
     with (
-        cluster or LocalCluster(brokers=3, settings=SETTINGS, data_dir=data_dir) as cluster,
+        cluster or _with_real_syncs(data_dir) as cluster,
         Load(cluster.bootstrap) as load,
         watched(directory, cluster, alertmanager=alertmanager) as stack,
     ):

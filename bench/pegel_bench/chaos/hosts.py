@@ -41,6 +41,7 @@ class HostsCluster(LocalCluster):
         settings: Mapping[str, str] | None = None,
     ) -> None:
         super().__init__(brokers, data_dir, settings)
+        self.skips_syncs = False  # hosts lose power, and run releases that know no other way
         self._settings = dict(settings or {})
         self._ids = range(1, brokers + 1)
         self._releases: dict[int, Release] = {}  # of nodes that run an earlier release

@@ -70,7 +70,7 @@ def bench() -> None:
     \b
     pegel bench                              compares the ack modes
     pegel bench --delay-ms 20                with brokers in several regions
-    pegel bench --sync                       with each write synced to disk
+    pegel bench --no-sync                    without waiting for the disks
     pegel bench --find-rate --max-p99-ms 50  finds each mode's highest rate
     pegel bench end-to-end --groups 2        a load like your application's
     pegel bench throughput --compare kafka   takes turns with Apache Kafka

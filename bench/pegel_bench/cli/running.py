@@ -61,6 +61,7 @@ def run(
     from pegel_bench.results.limits import Limits
     from pegel_bench.run.bench import Bench, Watcher
     from pegel_bench.run.fleet import Interrupt
+    from pegel_bench.systems.durability import planned, waits_for_disk
     from pegel_bench.systems.targets import kill_own, targets
 
     as_json, setup = options.as_json, setup or options.setup()
@@ -96,8 +97,9 @@ def run(
             replication, min_insync = _replication(options, found)
             if topic_config.get("flush.messages") == "1":
                 setup["sync"] = True
-                if found[0].cluster is not None:
-                    setup["flush_ms"] = flush_ms(found[0].cluster.data_dir)
+            first = found[0]
+            if first.cluster is not None and waits_for_disk(planned(first, topic_config)):
+                setup["flush_ms"] = flush_ms(first.cluster.data_dir)
             if options.first_warm_up is None:
                 options.first_warm_up = 8.0 if len(found) > 1 else 0.0
 
@@ -183,7 +185,8 @@ def _announce(console: Console, bench: Bench) -> None:
     for target in bench.targets:
         if target.cluster is not None:
             continue
-        source = bootstrap_source() if target is bench.targets[0] else "--compare"
+        is_first = target.bootstrap == bench.targets[0].bootstrap
+        source = bootstrap_source() if is_first else "--compare"
         space = bench.space[target.name]
         free = "unknown" if space.at_first is None else size_text(space.at_first)
         console.print(
@@ -234,6 +237,8 @@ def _plan(options: Shared) -> Plan:
         timeout=options.timeout,
         separate_roles=options.separate_roles,
         delay_ms=options.delay_ms,
+        no_sync=options.sync is False,
+        like_for_like=options.wants_like_for_like,
     )
 
 

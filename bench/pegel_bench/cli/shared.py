@@ -32,6 +32,8 @@ RECORD_BYTES = Bytes(1, 16_000_000)
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 # As between continents; the brokers' default timeouts are not meant for more.
 _DELAY_MS_MAX = 100
+# A setting with one of these in its name is the user's own choice of syncs.
+_OF_SYNCS = ("flush.", "write.caching")
 # These choose what is shown, so they are no part of a report's set-up.
 _NOT_SETUP = {"client_set", "details", "listed", "markdown_file", "picture_file", "rows"}
 
@@ -75,10 +77,12 @@ class _Clusters(Options, heading="Clusters"):
         type=WholeNumber(1, 99),
         help="min.insync.replicas of the topics.  [default: 2, or 1 with one replica]",
     )
-    sync: bool = option(
-        is_flag=True,
-        help="Sync each write to disk (flush.messages=1), and show the disk's flush time if the "
-        "brokers are started here.",
+    sync: bool | None = option(
+        "--sync/--no-sync",
+        default=None,
+        help="--sync makes every system sync each write, even with acks=1 (flush.messages=1). With "
+        "--no-sync, Pegel waits for no disk (write.caching=true).  [default: each system's own: "
+        "Pegel syncs before it acknowledges acks=all, and Apache Kafka does not]",
     )
     topic_config: tuple[str, ...] = option(
         multiple=True,
@@ -141,6 +145,7 @@ class _Defaults:
     markdown_file: str | None = None
     at_a_glance: bool = False
     separate_roles: bool = False
+    has_load: bool = False  # it measures how fast records are written
 
 
 class Shared(_Clusters, _Results, _Defaults):
@@ -161,7 +166,16 @@ class Shared(_Clusters, _Results, _Defaults):
         config = parse_settings(self.topic_config, "--topic-config")
         if self.sync and config.setdefault("flush.messages", "1") != "1":
             raise click.UsageError("--sync means flush.messages=1: leave it or --topic-config out")
+        if self.sync is False and config.get("flush.messages") == "1":
+            raise click.UsageError("flush.messages=1 syncs each write: leave it or --no-sync out")
         return config
+
+    @property
+    def wants_like_for_like(self) -> bool:
+        """Whether a load meets Apache Kafka with defaults that differ in their syncs."""
+        texts = (*self.topic_config, *self.settings, *self.kafka_settings)
+        is_chosen = self.sync is not None or any(word in t for t in texts for word in _OF_SYNCS)
+        return self.has_load and "kafka" in self.compare and not is_chosen
 
     def allow(self, settings: Mapping[str, str]) -> None:
         """Let brokers that are started here have these settings, unless the user chose others."""
@@ -184,6 +198,8 @@ class Delayed(Shared, heading="Clusters"):
 
 class Generated(Shared):
     """For commands that generate records for some time."""
+
+    has_load = True
 
     seconds: float = option(type=Seconds(min=0.1), default=3.0, help="Length of each measurement.")
     warm_up: float = option(

@@ -7,7 +7,8 @@ from pegel_bench.results.result import Report
 RISKS = {
     "0": "The producer waits for nothing, so it does not learn of records that are lost.",
     "1": "The leader alone confirms. If it fails, records that no follower has copied are lost.",
-    "all": "All in-sync replicas confirm. No record is lost as long as one of them survives.",
+    "all": "All in-sync replicas confirm. No record is lost as long as one of them keeps its disk; "
+    "without syncs, one of them must also keep its power.",
 }
 
 

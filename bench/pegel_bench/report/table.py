@@ -11,6 +11,7 @@ from pegel_bench.report.conditions import conditions
 from pegel_bench.report.figures import COLUMNS, HEADLINE, Figure, figure_of
 from pegel_bench.results.result import (
     RATE_STEPS,
+    TWIN_SUFFIX,
     Report,
     Row,
     figure_summary,
@@ -70,6 +71,13 @@ def checked(group: Sequence[Row]) -> str:
     return "all there" if all(row.verified for row in group) else "-"
 
 
+def _pairs(names: list[str]) -> list[tuple[str, str]]:
+    """Pair the first target with each other one, but its twin without syncs with Kafka."""
+    first, *others = names
+    twin = first + TWIN_SUFFIX
+    return [(twin, "kafka") if n == twin and "kafka" in names else (first, n) for n in others]
+
+
 def ratio_rows(
     report: Report,
     name_of: Callable[[Figure], str] = lambda figure: figure.heading,
@@ -78,10 +86,10 @@ def ratio_rows(
     lines = []
     for (workload, label), by_target in grouped(report.rows).items():
         names = [name for name in report.targets if name in by_target]
-        for other in names[1:]:
+        for one, other in _pairs(names):
             headline = [figure_of(workload, name) for name in HEADLINE[workload]]
             for figure in headline:
-                found = ratio(by_target[names[0]], by_target[other], figure.name)
+                found = ratio(by_target[one], by_target[other], figure.name)
                 if found is None:
                     continue
                 better = found.median < 1 if figure.less_is_better else found.median > 1
@@ -90,7 +98,7 @@ def ratio_rows(
                         workload,
                         label,
                         name_of(figure),
-                        f"{names[0]} / {other}",
+                        f"{one} / {other}",
                         f"{found.median:.2f}",
                         f"{found.low:.2f}-{found.high:.2f}",
                         str(found.rounds),

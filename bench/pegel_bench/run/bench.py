@@ -188,6 +188,7 @@ class Bench:
         config = {
             "min.insync.replicas": str(self.min_insync),
             "cleanup.policy": "delete",
+            **target.topic_config,
             **self.topic_config,
         }
 

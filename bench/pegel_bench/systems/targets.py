@@ -8,7 +8,7 @@ import logging
 import platform
 import subprocess
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
 import pegel
@@ -21,6 +21,7 @@ from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.encryption import authority, encrypt_all
 from pegel_bench.probes.interpreter import is_optimized
+from pegel_bench.results.result import TWIN_SUFFIX
 from pegel_bench.systems.delay import delayed_cluster, delayed_network
 from pegel_bench.systems.kafka import VERSION as KAFKA_VERSION
 from pegel_bench.systems.kafka import KafkaCluster
@@ -32,6 +33,7 @@ _ASK_TIMEOUT = 2.0
 DEFAULT_TIMEOUT = 10.0
 # Changes get at least this long, because the load may have left the brokers busy.
 ADMIN_TIMEOUT = 30.0
+NO_SYNC = {"write.caching": "true"}  # both a topic's config and a broker's setting
 
 
 @dataclass(slots=True)
@@ -53,6 +55,11 @@ class Target:
     # Each way between the brokers, through proxies in this process; None without proxies.
     delay_ms: float | None = None
     brokers_down: list[int] = field(default_factory=list)  # at the beginning of the run
+    topic_config: dict[str, str] = field(default_factory=dict)  # for this target's topics alone
+
+    @property
+    def is_pegel(self) -> bool:
+        return self.version.startswith("Pegel")
 
     @property
     def brokers(self) -> int:
@@ -126,6 +133,9 @@ class Plan:
     separate_roles: bool = False
     timeout: float = DEFAULT_TIMEOUT
     delay_ms: float | None = None  # each way between the brokers that are started here
+    no_sync: bool = False  # Pegel's acks=all waits for no disk
+    # Also measure the first target without syncs, which is how Apache Kafka works by default.
+    like_for_like: bool = False
 
     @property
     def nodes(self) -> tuple[int, int, int]:
@@ -143,6 +153,9 @@ def targets(plan: Plan, say: Say) -> Iterator[list[Target]]:
     with contextlib.ExitStack() as stack:
         found = [_first(plan, stack, say)]
         found += [_compared(text, plan, stack, say) for text in plan.compare]
+        if plan.like_for_like and found[0].is_pegel:
+            found.append(_first(replace(plan, no_sync=True), stack, say))
+            found[-1].name += TWIN_SUFFIX
         names = [t.name for t in found]
         if len(set(names)) < len(names):
             raise ClusterError(f"each target needs a name of its own, not {', '.join(names)}")
@@ -172,17 +185,22 @@ def kill_own(found: Iterable[Target], say: Say) -> None:
 
 def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     if plan.bootstrap is not None:
-        return _given("target", plan.bootstrap, plan.timeout)
+        return _given("target", plan.bootstrap, plan)
+    settings = {**plan.settings, **NO_SYNC} if plan.no_sync else dict(plan.settings)
     apart = "" if plan.delay_ms is None else f", with a delay of {plan.delay_ms:g} ms each way"
-    say(f"starting {plan.brokers} Pegel brokers ({BUILD}){apart}")
+    say(f"starting {plan.brokers} Pegel brokers ({BUILD}){' without syncs' * plan.no_sync}{apart}")
 
     def make() -> LocalCluster:
-        if plan.delay_ms is not None:
-            return delayed_cluster(plan.brokers, plan.settings, plan.delay_ms, tls=plan.tls)
         both, arbiters, observers = plan.nodes
-        return LocalCluster(
-            both, settings=plan.settings, arbiters=arbiters, observers=observers, tls=plan.tls
-        )
+        made: LocalCluster
+        if plan.delay_ms is not None:
+            made = delayed_cluster(plan.brokers, settings, plan.delay_ms, tls=plan.tls)
+        else:
+            made = LocalCluster(
+                both, settings=settings, arbiters=arbiters, observers=observers, tls=plan.tls
+            )
+        made.skips_syncs = False
+        return made
 
     cluster = _started(make, stack)
     if plan.tls:
@@ -193,7 +211,7 @@ def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
         cluster.bootstrap,
         f"Pegel {current_version()} ({BUILD}), Python {python}",
         cluster,
-        dict(plan.settings),
+        settings,
         another=make,
         delay_ms=plan.delay_ms,
     )
@@ -241,10 +259,10 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
         parse_bootstrap(bootstrap)
     except ValueError as error:
         raise ClusterError(f"--compare: {error}") from None
-    return _given(name, bootstrap, plan.timeout)
+    return _given(name, bootstrap, plan)
 
 
-def _given(name: str, bootstrap: str, timeout: float) -> Target:
+def _given(name: str, bootstrap: str, plan: Plan) -> Target:
     """An existing cluster; if it does not respond, the measurement will report that."""
     client = BlockingClient(bootstrap, _ASK_TIMEOUT)
     try:
@@ -253,4 +271,7 @@ def _given(name: str, bootstrap: str, timeout: float) -> Target:
         software = "unknown"
     finally:
         client.close()
-    return Target(name, bootstrap, f"{software} at {bootstrap}", timeout=timeout)
+    target = Target(name, bootstrap, f"{software} at {bootstrap}", timeout=plan.timeout)
+    if plan.no_sync and target.is_pegel:
+        target.topic_config = dict(NO_SYNC)
+    return target

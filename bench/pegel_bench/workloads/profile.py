@@ -49,6 +49,7 @@ def profile(acks: Sequence[str], load: ProduceLoad, say: Callable[[str], None]) 
         with interrupt.at_once():
             say("starting three brokers")
             cluster = SampledCluster()
+            cluster.skips_syncs = False
         with cluster:
             for node_id in cluster.nodes:
                 cluster.terminate(node_id)

@@ -132,8 +132,8 @@ class Truth:
             "Alerts": self.alert_rows(alerts),
             "Leaders, by broker": self.nodes(ANY, total=self.partitions),
             "Records in, by topic": self.loaded({shop.TOPIC: about(RECORDS)}, "no topics"),
-            "Produce: time until acknowledged": self.loaded(
-                dict.fromkeys(("p50", "p99", "p99.9"), SECONDS)
+            "Produce: time until acknowledged, and of one sync": self.loaded(
+                dict.fromkeys(("p50", "p99", "p99.9", "one sync, p50", "one sync, p99"), SECONDS)
             ),
             "Lag in seconds, by group and topic": self.loaded(
                 {BILLING: self.lag_seconds}, "none reported"

@@ -162,9 +162,8 @@ async def _write(client: pegel.AsyncClient, topic: str, count_bytes: int) -> Non
         "cat /proc/pressure/io": r"^some avg10=\d",
         "cat /proc/pressure/cpu": r"^some avg10=\d",
         "iostat -x 1 2": r"Device +r/s",
-        "pegel topics configs TOPIC": r"flush.messages +50",
     },
-    do={"pegel topics alter TOPIC --unset flush.messages": "^altered topic"},
+    do={"pegel topics alter TOPIC --set write.caching=true": "^altered topic"},
 )
 def test_syncs_are_slow(trial: Trial, stage: Scene, slow_sync: Callable[[float], None]) -> None:
     """The host's metrics show nothing: the node's call is slow, not a device."""
@@ -178,4 +177,4 @@ def test_syncs_are_slow(trial: Trial, stage: Scene, slow_sync: Callable[[float],
         trial.clears()
     finally:
         slow_sync(0)
-        trial.run(f"pegel topics alter {TOPIC} --set flush.messages=50")
+        trial.run(f"pegel topics alter {TOPIC} --unset write.caching")

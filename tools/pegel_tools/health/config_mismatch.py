@@ -28,6 +28,7 @@ _DURABILITY = (
     "default.min.insync.replicas",
     "default.replication.factor",
     "unclean.leader.election.enable",
+    "write.caching",
     "log.flush.interval.messages",
     "log.flush.interval.ms",
     "offsets.retention.minutes",

@@ -92,7 +92,7 @@ def waiting_problems(
                 Health.UNAVAILABLE,
                 f"{name_partitions(having)} {'waits' if len(having) == 1 else 'wait'} for "
                 f"{any_of(awaited)}, because the live replicas may lack acknowledged records",
-                f"start {any_of(awaited)}; a topic with flush.messages=1 usually stops waiting "
+                f"start {any_of(awaited)}; a topic without write.caching usually stops waiting "
                 f"after 10 s. Or, {how_to_end_wait(awaited, target)}",
                 "awaits broker",
                 {"brokers": list(awaited), "partitions": len(having), "topics": names},

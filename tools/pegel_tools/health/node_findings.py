@@ -139,8 +139,8 @@ def correction_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
             Health.HEALTHY,
             f"logs have lost their last records, so broker {node.node_id} has made "
             f"{counted(node.correction_count, 'correction')}: {'; '.join(node.corrections)}",
-            "send the lost records again if you can; flush.messages=1 keeps records through a "
-            "power cut",
+            "send the lost records again if you can; records survive a power cut with acks=all, "
+            "unless their topic has write.caching=true",
             "corrected",
             {"broker": node.node_id, "n": node.correction_count, "latest": list(node.corrections)},
         )

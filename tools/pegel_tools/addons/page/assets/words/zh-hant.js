@@ -196,7 +196,7 @@ export const zh = {
   "next.overloaded": "送出較大的批次、把負載分散到更多 partition，或增加處理器",
   "next.awaits broker": ({ brokers }) => `啟動 broker ${brokers.join(" 或 ")}。若它永久遺失，pegel cluster elect --unclean TOPIC 會選出最完整的副本，但會失去只有它才有的已確認紀錄`,
   "next.recent loss": "可以的話，重新送出遺失的紀錄，並重新啟動持續失敗的生產者",
-  "next.corrected": "可以的話，重新送出遺失的紀錄；flush.messages=1 能讓紀錄在停電後保留",
+  "next.corrected": "可以的話，重新送出遺失的紀錄；以 acks=all 寫入的紀錄在停電後會保留，除非主題設定了 write.caching=true",
   "next.clock off": "在它的主機上執行 timedatectl",
 
   // What the controller gives as a cause.
