@@ -262,8 +262,6 @@ class _Settings:
             yield f"all hosts have the same {', '.join(self._moved)}: moved to {SHARED_FILE}"
         yield from dict.fromkeys(self._without_effect)
         yield from settings.exceptions({h.settings_path: self._own_settings(h) for h in self._own})
-        before = [settings.parsed("", text) for text in self._before.values() if text]
-        yield from planning.too_late(before, self.by_node.values())
         yield from planning.demoted_admin(self.by_node.values())
         yield settings.power_failure(self._configs)
 

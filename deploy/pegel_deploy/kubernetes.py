@@ -17,7 +17,6 @@ from pegel_deploy.plan import (
     PAGES,
     VOTERS_TO_LOSE_ONE,
     access_settings,
-    replication_settings,
     voters_among,
 )
 from pegel_deploy.settings import PlanError, write_sections
@@ -172,7 +171,6 @@ def server_properties(options: Options, own: str = "") -> str:
                 "leader.imbalance.check.interval.seconds": str(_NAME_DELAY),
             },
             **access_settings(SECRETS_DIR),
-            **replication_settings(options.nodes),
         },
         own,
     )

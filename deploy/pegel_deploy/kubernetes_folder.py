@@ -54,8 +54,6 @@ def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -
     notes += settings.without_effect(config, {SETTINGS_FILE: own})
     notes += kube.check_data_directory(config.data_dir)
     notes += planning.demoted_admin([found])
-    if before:
-        notes += planning.too_late([settings_before], [found])
 
     output.mkdir(mode=0o700, parents=True, exist_ok=True)
     authority = Authority(output, f"Pegel {options.cluster_id}")

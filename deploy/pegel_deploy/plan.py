@@ -14,7 +14,6 @@ from types import MappingProxyType
 from pegel.runtime.parsing.addresses import write_address
 from pegel_broker.config.node_config import KEYS_URL, NodeConfig
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
-from pegel_controller.control.topics import MIN_ISR
 from pegel_deploy.settings import SHARED_FILE, PlanError, Sections, parsed, write_sections
 
 CLIENTS, CONTROLLERS, PAGES = 9092, 9093, 9644
@@ -197,7 +196,6 @@ def server_properties(
         shared: the operator's settings for all hosts.
         rack: that of the host's first broker, if the operator gave it one.
     """
-    names = {host.name for host in plan.hosts if host.is_broker}
     several_brokers = any(host.place > 1 for host in plan.hosts)
     sections: Sections = {
         "The node. Its id never changes, and no other node may get it.": {
@@ -219,7 +217,6 @@ def server_properties(
             "http.listener": f"https://{host.listens(PAGES)}",
         },
         **access_settings(CONFIG_DIR),
-        **replication_settings(len(names)),
         f"From {SHARED_FILE}. They win over those above.": dict(shared),
     }
     return write_sections(sections, own)
@@ -242,19 +239,6 @@ def check_apart(configs: Mapping[Host, NodeConfig]) -> None:
                     f"{other.settings_path} and {host.settings_path} have the same {claim[1]}: "
                     "correct the settings at their ends"
                 )
-
-
-def too_late(
-    before: Iterable[Mapping[str, str]], after: Iterable[Mapping[str, str]]
-) -> Iterator[str]:
-    """A sentence for each changed setting that nodes read only when they form a cluster."""
-    earlier = {settings.get(MIN_ISR) for settings in before}
-    for value in sorted({settings[MIN_ISR] for settings in after}):
-        if earlier and value not in earlier:
-            yield (
-                f"a cluster that has been started keeps its {MIN_ISR}: change that with "
-                f"`pegel cluster configs --set {MIN_ISR}={value}`"
-            )
 
 
 def demoted_admin(nodes: Iterable[Mapping[str, str]]) -> Iterator[str]:
@@ -302,15 +286,6 @@ def access_settings(directory: str) -> Sections:
             "super.users": f"User:{ADMIN}",
             "http.authentication": "basic,bearer",
             "http.tokens.file": f"{directory}/tokens",
-        },
-    }
-
-
-def replication_settings(nodes: int) -> Sections:
-    return {
-        "New topics survive the loss of any host.": {
-            "default.replication.factor": str(min(3, nodes)),
-            "min.insync.replicas": "2" if nodes > 2 else "1",
         },
     }
 

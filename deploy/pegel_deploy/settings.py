@@ -44,6 +44,9 @@ OF_ONE_NODE = frozenset(
     )
 )
 
+# Plans up to 0.8.0 have these, with the values that are now the defaults.
+_ONCE_PLANNED = {"default.replication.factor", "min.insync.replicas"}
+
 Sections = dict[str, dict[str, str]]  # settings by the comment above them
 
 _NO_SYNC = f"""\
@@ -105,7 +108,7 @@ def refuse_to_overwrite(name: str, before: str, after: str, instead: str) -> Non
                 f'{name} was changed above "Your own settings", where each run overwrites it: move '
                 f"your change to {instead}, and delete the first line of {name}"
             )
-    elif lost := sorted(set(planned) - set(parsed(name, after))):
+    elif lost := sorted(set(planned) - set(parsed(name, after)) - _ONCE_PLANNED):
         raise PlanError(
             f'{name} has {", ".join(lost)} above "Your own settings", where each run overwrites '
             f"it: move that to {instead}, or delete it"

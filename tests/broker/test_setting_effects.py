@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import struct
+from functools import partial
 
 import pytest
 
@@ -39,10 +40,10 @@ from pegel_controller.config import (
     ConfigType,
     Effect,
     Value,
-    broker_key,
     effective_topic_config,
 )
 from pegel_controller.config.kinds import write
+from pegel_controller.config.resolution import value_now
 from pegel_controller.metadata import MetadataImage
 
 
@@ -206,9 +207,8 @@ def test_transaction_state_is_created_with_its_settings() -> None:
     ],
 )
 def test_only_an_explicit_minimum_needs_all_replicas(name, brokers, settings, minimum):
-    def number_now(key):
-        return int(settings.get(key, broker_key(key).default))
-
+    image = MetadataImage(brokers=dict.fromkeys(range(brokers)))
+    number_now = partial(value_now, image, settings)
     topic = internal_topic(name, brokers, number_now, settings)
     assert ("min.insync.replicas", minimum) in topic.configs
 

@@ -89,7 +89,7 @@ def test_bitnamis_variables_are_settings() -> None:
     assert config.controllers == {0: ("kafka", 9093)}
     assert config.settings["num.partitions"] == "3"
     assert config.settings["message.max.bytes"] == "5000000"
-    assert config.settings["offsets.topic.replication.factor"] == "1"
+    assert "offsets.topic.replication.factor" not in config.settings
     assert "log.dirs" not in found.settings
     assert (found.ignored, found.users) == ((), {})
 

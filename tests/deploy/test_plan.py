@@ -339,12 +339,10 @@ def test_an_arbiter_votes_but_counts_as_no_broker(tmp_path):
     for host in "a", "witness":
         found = _settings(tmp_path, host)
         assert found["controllers"] == "1@a:9093,2@b:9093,3@witness:9093"
-        assert (found["default.replication.factor"], found["min.insync.replicas"]) == ("2", "1")
+        assert found.keys().isdisjoint({"default.replication.factor", "min.insync.replicas"})
     for late in "a", "new":
         assert "only the first plan" in _plan(tmp_path, "--arbiter", late)
     assert "all hosts are arbiters" in _plan(tmp_path / "other", "a", "--arbiter", "a")
-    words = ["deploy", "plan", "a", "b", "c", "witness", "--output", str(tmp_path)]
-    assert "--set min.insync.replicas=2" in CliRunner().invoke(command, words).output
 
 
 @pytest.mark.long

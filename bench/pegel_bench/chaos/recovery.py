@@ -22,6 +22,7 @@ from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.chaos.load import Load
 from pegel_bench.load.access import access
 from pegel_tools.health.health import Health, worst
+from pegel_tools.health.replication_advice import ONE_REPLICA
 
 # Seconds after a repair, or after sending if that is later.
 ACKNOWLEDGED_WITHIN = 2.0
@@ -122,6 +123,7 @@ class Recovery:
             problems = ask_health(self.cluster.bootstrap).problems
         except PegelError as error:
             return f"the cluster does not respond: {error}"
+        problems = [one for one in problems if one.kind != ONE_REPLICA]  # --replication 1
         return "" if worst(problems) is Health.HEALTHY else f"health says: {problems[0].text}"
 
     async def _late_controllers(self) -> str:

@@ -93,7 +93,6 @@ def add(
     others = settings_before(directory, layout)
     settings = with_kept_settings(others, settings)
     if others and REPLICAS in others[0]:
-        # The number of brokers is no guide here, because the new one may replace a lost one.
         settings = (f"{REPLICAS}={others[0][REPLICAS]}", *settings)
     ports = Ports()
     node_id = layout.add(roles, ports)

@@ -42,11 +42,7 @@ PROMETHEUS = "prometheus"
 AUTHORITY_FILE = "authority.pem"
 CERTIFICATE_FILE = "certificate.pem"
 
-# More than three replicas cost more than they gain.
-MAX_REPLICAS = 3
 REPLICAS = "default.replication.factor"
-IN_SYNC = "default.min.insync.replicas"
-MIN_ISR = "min.insync.replicas"
 _PROTOCOL_MAP = "listener.security.protocol.map"
 
 BOTH = "broker,controller"
@@ -91,8 +87,8 @@ class Layout:
 
     cluster_id: str
     nodes: dict[int, NodeLayout] = field(default_factory=dict)
-    # The default.replication.factor last written by us; 0: none, so that one in a properties file
-    # was set by the user.
+    # The default.replication.factor that a release up to 0.8.0 has written into the nodes' files,
+    # or 0. Any other value there was set by the user.
     replicas: int = 0
     # With an authorizer: only ADMIN may do anything without ACLs.
     rights: bool = False
@@ -136,11 +132,6 @@ class Layout:
     @property
     def ports(self) -> list[int]:
         return [port for place in self.nodes.values() for port in place.ports]
-
-    @property
-    def usual_replicas(self) -> int:
-        """The default number of replicas for new topics."""
-        return min(MAX_REPLICAS, sum(place.is_broker for place in self.nodes.values())) or 1
 
     def controllers(self, *, without: int = -1) -> str:
         return ",".join(
@@ -226,11 +217,6 @@ class Layout:
             # Kafka waits 3 s for a group's first members, which suits a rolling start in
             # production. Here, members start together, or one by one from a terminal.
             "group.initial.rebalance.delay.ms": "100",
-            # Kafka's default is a single replica, so the data would be lost with its broker. With
-            # three replicas, two have to be in sync, so that any one can be lost. With two
-            # replicas, one is enough: otherwise either of them could stop writes, which makes two
-            # less available than one.
-            REPLICAS: str(self.usual_replicas),
         }
         with_tls = (directory / AUTHORITY_FILE).exists()
         if with_tls:
@@ -256,8 +242,6 @@ class Layout:
         if joins:
             found["controller.listener"] = f"{HOST}:{place.controller}"
         found |= given
-        if MIN_ISR not in found:
-            found.setdefault(IN_SYNC, "2")
         if _needs_token(found):
             found[TOKENS_KEY] = str(directory / TOKENS_FILE)
         return properties_file.write(found)

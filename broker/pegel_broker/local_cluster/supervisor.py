@@ -37,7 +37,6 @@ from pegel_broker.local_cluster.directory_lock import (
 from pegel_broker.local_cluster.exit_reason import last_logged_reason
 from pegel_broker.local_cluster.layout import (
     ADMIN,
-    MIN_ISR,
     PASSWORD_FILE,
     USERS_FILE,
     Layout,
@@ -192,7 +191,6 @@ class Supervisor:
             from pegel.runtime.log_events import set_up_logging
             from pegel_broker.local_cluster.startup_barrier import wait_for_brokers
             from pegel_broker.node.declared_topics import differences
-            from pegel_broker.node.first_start_settings import set_minimum
             from pegel_broker.node.node import Node
             from pegel_broker.node.run import run_node
             from pegel_broker.node.server_command import node_line
@@ -214,13 +212,8 @@ class Supervisor:
                     os.write(pipe, json.dumps(words).encode() + b"\n")
 
             async def prepare(node: Node) -> None:
-                # This command runs all nodes, so its options apply to the whole cluster.
-                broker = node.broker
-                if broker is None:
-                    return
-                if MIN_ISR in config.settings:
-                    await set_minimum(broker, config.settings[MIN_ISR])
-                await wait_for_brokers(lambda: broker.image, together)
+                if (broker := node.broker) is not None:
+                    await wait_for_brokers(lambda: broker.image, together)
 
             code = run_node(
                 replace(config, starts_with=frozenset(together)),

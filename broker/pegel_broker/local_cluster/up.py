@@ -48,6 +48,7 @@ from pegel_broker.node.server_command import (
     topic_option,
     until_eof_option,
 )
+from pegel_controller.metadata.replication_defaults import DEFAULT_MIN_ISR
 from pegel_tools.addons.schemas.option import schema_registry_option
 from pegel_tools.cli.shared.login import read_password
 from pegel_tools.cli.shared.value_types import Directory
@@ -256,6 +257,8 @@ def up(
         check_own_listeners(layout, dict(map(key_and_value, settings)))
         if before.get(REPLICAS, str(layout.replicas)) != str(layout.replicas):
             settings = (f"{REPLICAS}={before[REPLICAS]}", *settings)  # it was set by the user
+        elif layout.replicas:  # up to 0.8.0, this command wrote its defaults into the files
+            before = {k: v for k, v in before.items() if k not in {REPLICAS, DEFAULT_MIN_ISR}}
         require_majority(directory, layout)
         names = [rack.strip() for rack in racks.split(",") if rack.strip()]
         for node_id in sorted(layout.nodes):
@@ -277,8 +280,8 @@ def up(
             if node_id == min(layout.nodes):
                 _check_replicas(configs[node_id], layout)
                 _tell_dropped(before, found)
-        if changes_access or layout.replicas != layout.usual_replicas:
-            layout.replicas = layout.usual_replicas
+        if changes_access or layout.replicas:
+            layout.replicas = 0
             layout.save(directory)
     except (NodeConfigError, click.ClickException, OSError) as error:
         ports.close()

@@ -58,6 +58,7 @@ class BrokerSession:
         registration: returns the request that registers this broker. Not called before ``start``.
         interval: seconds between heartbeats.
         disk_timeout: after its disk has stalled for so many seconds, the broker asks to be fenced.
+        replication: the settings for replication that this broker declares to the controller.
         extension: decodes an add-on's part of the metadata, if this node has the add-on.
         image_at: returns the image after the entry with this index and term, if a controller in
             this process has it already. Sharing it saves time and memory.
@@ -73,6 +74,7 @@ class BrokerSession:
         status: BrokerStatus,
         interval: float,
         disk_timeout: float = DISK_STALL_MAX,
+        replication: tuple[tuple[str, str], ...] = (),
         extension: MetadataExtension | None = None,
         image_at: Callable[[int, int], MetadataImage | None] = lambda _index, _term: None,
     ) -> None:
@@ -89,6 +91,7 @@ class BrokerSession:
         self._interval = interval
         self._listener = listener
         self._status = status
+        self._replication = replication
         self._extension = extension
         self._image_at = image_at
         # By how much this broker's wall clock is ahead of the active controller's, at least.
@@ -280,6 +283,7 @@ class BrokerSession:
             may_wait=sent_at < self._may_wait_until,
             load=self._load_meter.read(),
             capacity=self._registration.capacity,
+            replication=self._replication,
         )
         if self._awaits_successors and not request.may_wait:
             _log.warning(

@@ -54,6 +54,7 @@ from pegel_broker.security.authorizer import new_authorizer
 from pegel_controller.control.heartbeat_gaps import SILENCE_MAX
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.metadata.log_id import log_id_of
+from pegel_controller.metadata.replication_defaults import to_declare
 from pegel_controller.node.controller_addresses import Controllers
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.rpc import messages as m
@@ -241,6 +242,7 @@ class BrokerPart:
         return BrokerSession(
             self._context.world,
             self._channel,
+            replication=to_declare(self._config.settings),
             registration=lambda: self._registration,
             listener=SessionListener(
                 on_metadata=self._on_metadata,
@@ -353,8 +355,6 @@ class BrokerPart:
         config, world, session = self._config, self._context.world, self.session
         await session.caught_up.wait()
         past_incarnations.on_registered(world.disk, self._directory.log_path, session.incarnation)
-        voters = self._controller.status().voters if self._controller else ()
-        log_ignored(config, self.broker.image, voters)
         try:
             await prepare_users(config, world, self.broker)
         except NodeConfigError as error:
@@ -363,11 +363,8 @@ class BrokerPart:
         await reset_users(config, world, self.broker)
         self.listener.begin_serving()
         await session.unfenced.wait()
-        if config.further and not self.broker.image.brokers[config.node_id].listeners:
-            _log.warning(
-                "the active controller runs a release with one listener per broker: all clients "
-                "are directed to a single listener. Restart this node once all nodes are upgraded"
-            )
+        voters = self._controller.status().voters if self._controller else ()
+        log_ignored(config, self.broker.image, voters)
         topics = DeclaredTopics(config, self.broker)
         try:
             await topics.create()

@@ -40,6 +40,7 @@ class Reason(StrEnum):
     REASSIGNED = "reassigned"
     REPLACED = "replaced"
     RACK_IS_BACK = "rack is back"
+    GROWN = "grown"
     MOVED = "moved"
     LEADER_MOVES_AWAY = "the leader moves away"
     REASSIGNMENT_CANCELLED = "reassignment cancelled"

@@ -121,13 +121,15 @@ BROKER_CONFIGS = table([
               listed=False),
     ConfigKey("data.dir", _T.STRING, None,
               "Directory for all data of this node. Kafka's name is log.dirs.", listed=False),
-    ConfigKey("default.min.insync.replicas", _T.INT, "1",
-              "The min.insync.replicas of new topics that have more replicas than this. It applies "
-              "only if the topic has no value of its own and the cluster's min.insync.replicas is "
-              "1. `pegel up` uses 2.",
+    ConfigKey("default.min.insync.replicas", _T.INT, "2",
+              "The min.insync.replicas of topics that have more replicas than this, and no value "
+              "of their own. It does not apply if the cluster's min.insync.replicas is above 1, "
+              "and its default does not apply if you have set that to 1.",
               minimum=1, listed=False),
-    ConfigKey("default.replication.factor", _T.INT, "1",
-              "Replicas of a new topic that does not specify a number.", minimum=1),
+    ConfigKey("default.replication.factor", _T.INT, "3",
+              "Replicas of a new topic that does not specify a number. Unless you set this, a "
+              "topic gets fewer while the cluster has fewer brokers, and the rest when they join.",
+              minimum=1),
     ConfigKey("delete.topic.enable", _T.BOOLEAN, "true",
               "Whether topics can be deleted. The value on the controllers applies."),
     ConfigKey("errors.deadletterqueue.auto.create.topics.enable", _T.BOOLEAN, "false",
@@ -356,7 +358,8 @@ BROKER_CONFIGS = table([
               "Partitions of __consumer_offsets, whose leaders coordinate groups; fixed once the "
               "topic exists.", minimum=1),
     ConfigKey("offsets.topic.replication.factor", _T.SHORT, "3",
-              "Replicas of __consumer_offsets; fewer if there are fewer brokers.", minimum=1),
+              "Replicas of __consumer_offsets; fewer until enough brokers have joined.",
+              minimum=1),
     ConfigKey("offsets.topic.segment.bytes", _T.INT, "104857600",
               "Maximum segment size of __consumer_offsets. Segments of 1 MiB or more are closed "
               "earlier, to keep the log short.", minimum=14),
@@ -526,7 +529,8 @@ BROKER_CONFIGS = table([
               "Partitions of __transaction_state, whose leaders coordinate transactions; fixed "
               "once the topic exists.", minimum=1),
     ConfigKey("transaction.state.log.replication.factor", _T.SHORT, "3",
-              "Replicas of __transaction_state; fewer if there are fewer brokers.", minimum=1),
+              "Replicas of __transaction_state; fewer until enough brokers have joined.",
+              minimum=1),
     ConfigKey("transaction.state.log.segment.bytes", _T.INT, "104857600",
               "Maximum segment size of __transaction_state. Segments of 1 MiB or more are closed "
               "earlier, to keep the log short.", minimum=14),

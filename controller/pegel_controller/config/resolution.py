@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import IntEnum
 
 from pegel.runtime.secret_settings import holds_secret
@@ -15,6 +15,11 @@ from pegel_controller.config.listener_keys import broker_key, own_name
 from pegel_controller.config.topic_keys import TOPIC_CONFIGS, syncs_each_write
 from pegel_controller.metadata.group_configs import configs_of
 from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_TOPIC, MetadataImage
+from pegel_controller.metadata.replication_defaults import (
+    DEFAULT_REPLICAS,
+    MIN_ISR,
+    has_default_minimum,
+)
 
 
 class ConfigSource(IntEnum):
@@ -135,7 +140,16 @@ def value_now(
         own = own_name(listener, name)
         if any(own in values for values, _ in places):
             key = broker_key(own) or key
+    if name == DEFAULT_REPLICAS and not any(name in values for values, _ in places):
+        return _usual_replicas(image)
     return _broker_value(places, key)
+
+
+def _usual_replicas(image: MetadataImage) -> int:
+    """The default of default.replication.factor, as far as the cluster has brokers for it."""
+    most = _DEFAULTS[DEFAULT_REPLICAS]
+    assert isinstance(most, int)
+    return max(1, min(most, len(image.brokers)))
 
 
 def topic_value(image: MetadataImage, topic: str, name: str, static: Mapping[str, str]) -> Value:
@@ -223,7 +237,17 @@ def describe_topic_config(
     """Every topic config: override → dynamic broker → dynamic default → static → default."""
     overrides = image.configs.get((RESOURCE_TOPIC, topic), {})
     places = _places(image, static, broker_id)
-    return _described(places, overrides, TOPIC_CONFIGS, ConfigSource.DYNAMIC_TOPIC_CONFIG)
+    entries = _described(places, overrides, TOPIC_CONFIGS, ConfigSource.DYNAMIC_TOPIC_CONFIG)
+    if MIN_ISR in overrides and has_default_minimum(overrides):
+        # Tools that manage topics would keep deleting a config that their user has not set.
+        entries[MIN_ISR] = _as_default(entries[MIN_ISR], overrides[MIN_ISR])
+    return entries
+
+
+def _as_default(entry: ConfigEntry, value: str) -> ConfigEntry:
+    source = ConfigSource.DEFAULT_CONFIG
+    synonyms = (ConfigSynonym(entry.key.name, value, source),)
+    return replace(entry, value=value, source=source, synonyms=synonyms)
 
 
 def describe_group_config(
@@ -288,6 +312,9 @@ def describe_broker_config(
         elif layers:
             text = write(_broker_value(places, key))
         entries[name] = ConfigEntry(key, text, source, tuple(layers), not key.dynamic, _secret(key))
+    if DEFAULT_REPLICAS not in given:  # Some clients read it, and then ask for so many replicas.
+        usual = str(_usual_replicas(image))
+        entries[DEFAULT_REPLICAS] = _as_default(entries[DEFAULT_REPLICAS], usual)
     return entries
 
 

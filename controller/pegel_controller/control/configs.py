@@ -25,11 +25,12 @@ from pegel_controller.config import (
 from pegel_controller.config.group_keys import limits
 from pegel_controller.config.kinds import trim
 from pegel_controller.control.proposed_state import ProposedState
-from pegel_controller.control.topics import MIN_ISR, TopicError, check_fencing, check_name
+from pegel_controller.control.topics import TopicError, check_fencing, check_name
 from pegel_controller.metadata.features import SHARE_GROUPS, level_of
 from pegel_controller.metadata.group_configs import record_of
 from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_GROUP, RESOURCE_TOPIC
 from pegel_controller.metadata.records import ConfigRecord, Record
+from pegel_controller.metadata.replication_defaults import MIN_ISR, NOTES
 from pegel_controller.rpc.messages import ConfigOperation, ConfigResource
 
 UNCLEAN = "unclean.leader.election.enable"
@@ -117,7 +118,7 @@ def _plan(
     kind, name = resource.resource_type, resource.resource_name
     image, is_group = proposed.image, kind == RESOURCE_GROUP
     old = group_overrides(image, name) if is_group else image.configs.get((kind, name), {})
-    new = {} if full else dict(old)
+    new = {key: old[key] for key in NOTES if key in old} if full else dict(old)
     for operation in resource.operations:
         _operate(table.get(operation.key), new, operation, SET if full else operation.operation)
     check(proposed, name, old, new)

@@ -11,7 +11,15 @@ from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.steps import Steps
 from pegel_controller.config import is_secret
-from pegel_controller.control import elections, features, handover, reassignment, replacement
+from pegel_controller.control import (
+    elections,
+    features,
+    growth,
+    handover,
+    minimums,
+    reassignment,
+    replacement,
+)
 from pegel_controller.control.brokers import BrokerControl, check_epoch
 from pegel_controller.control.capacity import check_room, new_replicas
 from pegel_controller.control.configs import named_twice, plan_configs
@@ -39,6 +47,7 @@ from pegel_controller.metadata import records as r
 from pegel_controller.metadata.history import History
 from pegel_controller.metadata.image import INTERNAL_TOPICS, RESOURCE_BROKER, MetadataImage
 from pegel_controller.metadata.log_id import log_id_record
+from pegel_controller.metadata.replication_defaults import MIN_ISR, declaration, declared_by
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.credential_messages import (
@@ -105,6 +114,7 @@ class Controller:
         self.handovers = handover.Handovers()
         self.replacements = replacement.Replacements()
         self.rack_return = RackReturn()
+        self.growth = growth.Growth()
         self.move_limit = MoveLimit()
         self.recoveries = Recoveries(self.options.recovery_timeout, self.brokers.came_or_went_at)
         self.mutations = Mutations(self.options.mutation_span)
@@ -133,16 +143,16 @@ class Controller:
     def bootstrap(self, cluster_id: str, log_id: str) -> ControllerResult:
         """Return a new cluster's first entry, which enables ELR and sets min.insync.replicas.
 
-        The value of min.insync.replicas comes from this controller's own configuration, and later
-        changes to that configuration have no effect.
+        The value of min.insync.replicas comes from this controller's own configuration. From then
+        on, operators and brokers change it (see ``minimums``).
         """
-        minimum = self.options.static_configs.get("min.insync.replicas", "1").strip()
+        minimum = self.options.static_configs.get(MIN_ISR, "1").strip()
         return self._done(
             [
                 r.ClusterIdRecord(cluster_id),
                 log_id_record(log_id),
                 r.FeatureRecord("eligible.leader.replicas.version", 1),
-                r.ConfigRecord(RESOURCE_BROKER, "", "min.insync.replicas", minimum),
+                r.ConfigRecord(RESOURCE_BROKER, "", MIN_ISR, minimum),
             ],
             None,
         )
@@ -196,6 +206,10 @@ class Controller:
         self.proposed.apply(records)
         return ControllerResult(tuple(records), response)
 
+    def _moved(self, records: list[r.Record], response: Wire | None) -> ControllerResult:
+        """Return the result for applied records that may have finished reassignments."""
+        return ControllerResult((*records, *growth.on_reassigned(self.proposed, records)), response)
+
     @_atomic
     def note(self, record: r.Record) -> ControllerResult:
         """Commit a record that this node has created on its own initiative, without a request."""
@@ -212,6 +226,11 @@ class Controller:
     def heartbeat(self, now: float, request: m.HeartbeatRequest) -> ControllerResult:
         slow_before = set(self.brokers.slowness.slow)
         records, response = self.brokers.heartbeat(now, self.proposed, self.committed, request)
+        if request.replication is not None and not response.error:
+            settings = dict(request.replication)
+            records += minimums.on_declared(self.proposed, request.broker_id, settings)
+            if records:  # The broker may have joined.
+                self.growth.due_at = now
         slow = self.brokers.slowness.slow
         if slow.keys() - slow_before:
             # Ask a slow leader to hand over its partitions right away, because producers are
@@ -246,7 +265,7 @@ class Controller:
         )
         for key, _ in partitions:
             records += reassignment.advance(self.proposed, self.handovers, key)
-        return ControllerResult(tuple(records), m.ResignResponse())
+        return self._moved(records, m.ResignResponse())
 
     def on_broker_connection_lost(self, now: float, broker_id: int) -> bool:
         """Note that the connection to a broker was lost.
@@ -299,11 +318,13 @@ class Controller:
             records += self.brokers.fence(
                 now, self.proposed, request.broker_id, Reason.UNREGISTERED
             )
-        gone = r.BrokerUnregisteredRecord(request.broker_id, broker.broker_epoch)
-        self.proposed.apply([gone])
+        gone: list[r.Record] = [r.BrokerUnregisteredRecord(request.broker_id, broker.broker_epoch)]
+        if declared_by(self.proposed.image, request.broker_id) is not None:
+            gone.append(declaration(request.broker_id, None))
+        self.proposed.apply(gone)
         self.brokers.forget(request.broker_id)
         settled = self._settle()
-        return ControllerResult((*records, gone, *settled), m.UnregisterBrokerResponse())
+        return ControllerResult((*records, *gone, *settled), m.UnregisterBrokerResponse())
 
     @_atomic
     def update_features(self, now: float, request: UpdateFeaturesRequest) -> ControllerResult:
@@ -351,7 +372,7 @@ class Controller:
         if error:
             return ControllerResult((), m.AlterPartitionResponse(error))
         records, results = elections.alter_partitions(self.proposed, request, self.handovers)
-        return ControllerResult(tuple(records), m.AlterPartitionResponse(partitions=tuple(results)))
+        return self._moved(records, m.AlterPartitionResponse(partitions=tuple(results)))
 
     @_atomic
     def elect_leaders(self, now: float, request: m.ElectLeadersRequest) -> ControllerResult:
@@ -365,8 +386,10 @@ class Controller:
         self, now: float, request: AlterReassignmentsRequest
     ) -> ControllerResult:
         """Start, change or cancel reassignments (KIP-455)."""
+        before = self.proposed.image
         records, response = reassignment.alter_all(self.proposed, self.handovers, request)
-        return ControllerResult(tuple(records), response)
+        records += growth.on_requested(self.proposed, before, records)
+        return self._moved(records, response)
 
     # -- topics and configs
 
@@ -461,9 +484,7 @@ class Controller:
                 code, message = int(e.code), e.message
             else:
                 if not request.validate_only:
-                    before = self.proposed.image
-                    self.proposed.apply(made)
-                    records += [*made, *elections.adopt_minimum(self.proposed, before, made)]
+                    records += minimums.on_altered(self.proposed, resource, made, full=request.full)
                     records += elections.elect_where_allowed(self.proposed, made, self.recoveries)
             kind, name = resource.resource_type, resource.resource_name
             results.append(m.ConfigResourceResult(kind, name, code, message))
@@ -542,6 +563,8 @@ class Controller:
             records += self.replacements.plan(now, self.proposed, self.handovers)
             records += self.rack_return.plan(self.proposed, self.handovers, self._unfit(now))
             records += self.move_limit.expire(now, self.proposed)
+        if now >= min(self.growth.due_at, self._next_upkeep):
+            records += self.growth.plan(now, self.proposed, self.handovers, self._unfit(now))
         if now >= self._next_upkeep:
             self._next_upkeep = now + min(self.options.balance_interval, UPKEEP_INTERVAL)
             # Check the feature levels again. A controller with an older release may have prevented
@@ -554,7 +577,7 @@ class Controller:
                 most, loading = self.options.balance_batch_max, self.brokers.loading()
                 unfit = self._unfit(now).union(self.brokers.restarted)
                 elections.balance(self.proposed, most, self.handovers, unfit, loading)
-        return ControllerResult(tuple(records))
+        return self._moved(records, None)
 
     def _relieve(self) -> None:
         """Ask leaders that are slow or have a full disk to hand over their partitions."""
@@ -574,6 +597,7 @@ class Controller:
         if self._proposed is None:
             return None
         deadlines = [self._next_balance, self._next_upkeep, self.brokers.next_deadline()]
+        deadlines.append(self.growth.due_at)
         if self.extension is not None:
             deadlines.append(self.extension.next_deadline())
         unfinished = self._proposed.moving or self._proposed.absent or self._proposed.leaderless

@@ -19,7 +19,6 @@ from pegel_controller.control.partitions import (
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.recovery import Recoveries
 from pegel_controller.control.successors import Handicaps, Replica
-from pegel_controller.control.topics import MIN_ISR
 from pegel_controller.metadata.image import (
     NO_LEADER,
     BrokerState,
@@ -32,6 +31,7 @@ from pegel_controller.metadata.records import (
     PartitionChangeRecord,
     Record,
 )
+from pegel_controller.metadata.replication_defaults import MIN_ISR
 from pegel_controller.rpc import messages as m
 
 # A broker's explanation of why a replica failed is cut off after this many characters.

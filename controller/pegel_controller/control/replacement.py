@@ -115,10 +115,11 @@ def _timeout(proposed: ProposedState) -> float:
 
 def room_for_moves(proposed: ProposedState) -> int:
     """Return how many more replica moves the controller may start by itself."""
-    return proposed.number_now(MOVES_KEY) - _receiving(proposed).total()
+    return proposed.number_now(MOVES_KEY) - receiving_now(proposed).total()
 
 
-def _receiving(proposed: ProposedState) -> Counter[int]:
+def receiving_now(proposed: ProposedState) -> Counter[int]:
+    """Count, by broker, the replicas that are being moved to it."""
     return Counter(broker for key in proposed.moving for broker in proposed.partition(key).adding)
 
 
@@ -143,7 +144,7 @@ def start_moves(
 
     The resulting records are applied to ``proposed``.
     """
-    receiving, room = _receiving(proposed), room_for_moves(proposed)
+    receiving, room = receiving_now(proposed), room_for_moves(proposed)
     load = {b: proposed.replica_count(b) for b in _receivers(proposed)}
     added = Counter[int]()
     targets: dict[PartitionKey, list[int]] = {}
@@ -161,7 +162,7 @@ def start_moves(
         old = proposed.partition(key)
         if tuple(chosen) == old.target:
             continue
-        stand_ins = _stand_ins(proposed, old, chosen)
+        stand_ins = stand_ins_of(proposed, old, chosen)
         try:
             records += reassignment.alter(
                 proposed, handovers, key, tuple(chosen), reason=reason, stand_ins=stand_ins
@@ -177,7 +178,7 @@ def _receivers(proposed: ProposedState) -> list[int]:
     return [b for b in sorted(proposed.brokers) if proposed.eligible(b) and has_room(proposed, b)]
 
 
-def _stand_ins(
+def stand_ins_of(
     proposed: ProposedState, old: PartitionState, target: Sequence[int]
 ) -> tuple[int, ...]:
     """Return the replicas in ``target`` that the controller has placed on a shared rack."""

@@ -13,6 +13,7 @@ from pegel_controller.config import (
     validate_topic_configs,
 )
 from pegel_controller.config.topic_keys import FENCING_LOCK
+from pegel_controller.control.defaults import Defaults
 from pegel_controller.control.drafts import Draft
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.control.placement import place
@@ -27,6 +28,7 @@ from pegel_controller.metadata.records import (
     TopicRecord,
     TopicRemovedRecord,
 )
+from pegel_controller.metadata.replication_defaults import MIN_ISR, REPLICAS_NOTE, SHORT
 from pegel_controller.rpc.messages import (
     CreatableTopic,
     CreatePartitionsTopic,
@@ -37,7 +39,6 @@ from pegel_controller.rpc.messages import (
 )
 
 NAME_LENGTH_MAX = 249
-MIN_ISR = "min.insync.replicas"
 DUPLICATE_NAME = "Duplicate topic name."
 _LEGAL = re.compile(r"[a-zA-Z0-9._-]+")
 # The topic in which Kafka's controllers keep their log.
@@ -175,16 +176,19 @@ def plan_topic(
     except InvalidConfigError as error:
         raise TopicError(ErrorCode.INVALID_CONFIG, str(error)) from None
     check_fencing(proposed, configs)
+    defaults = Defaults.of(proposed)
     if topic.assignments:
         placed = _manual(proposed, topic)
     else:
-        placed = _automatic(proposed, topic, room, random, options)
+        placed = _automatic(proposed, topic, defaults, room, random, options)
     if len(placed) > room:
         message = f"This request has room for only {room} partitions: create fewer at a time"
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)
-    minimum = proposed.number_now("default.min.insync.replicas")
-    if 1 < minimum < len(placed[0]) and proposed.number_now(MIN_ISR) == 1:
-        configs.setdefault(MIN_ISR, str(minimum))
+    if MIN_ISR not in configs:
+        configs |= defaults.minimum_configs(len(placed[0]))
+    takes_default = topic.replication_factor == -1 and not topic.assignments
+    if takes_default and len(placed[0]) < defaults.wanted_replicas(topic.name):
+        configs[REPLICAS_NOTE] = SHORT
     topic_id = UUID(int=random.getrandbits(128) or 1, version=4)
     records: list[Record] = [TopicRecord(topic.name, topic_id)]
     records += [
@@ -197,6 +201,7 @@ def plan_topic(
 def _automatic(
     proposed: ProposedState,
     topic: CreatableTopic,
+    defaults: Defaults,
     room: int,
     random: Random,
     options: ControllerOptions,
@@ -209,7 +214,7 @@ def _automatic(
         message = "A topic needs at least one replica; -1 takes default.replication.factor."
         raise TopicError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
     count = proposed.number_now("num.partitions") if count == -1 else count
-    factor = proposed.number_now("default.replication.factor") if factor == -1 else factor
+    factor = defaults.first_replicas(len(proposed.brokers)) if factor == -1 else factor
     if count > room:
         message = f"This request has room for only {room} partitions: create fewer at a time"
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)

@@ -32,6 +32,7 @@ from pegel_controller.metadata.image import (
     changed_partition,
 )
 from pegel_controller.metadata.log_id import RESOURCE_LOG
+from pegel_controller.metadata.replication_defaults import NOTES, RESOURCE_DECLARED
 from pegel_controller.metadata.rights import RESOURCE_RIGHTS
 from pegel_controller.metadata.wire import Wire
 
@@ -249,7 +250,7 @@ class History:
     def _configure(
         self, record: r.ConfigRecord, index: int, at_ms: int, is_secret: Callable[[str], bool]
     ) -> None:
-        if record.resource_type == RESOURCE_LOG:
+        if record.resource_type in {RESOURCE_LOG, RESOURCE_DECLARED} or record.key in NOTES:
             return  # not a setting
         value = "unset" if record.value is None else record.value
         if record.value is not None and record.resource_type == RESOURCE_BROKER:

@@ -246,9 +246,9 @@ class TopicRemovedRecord(Record):
 class ConfigRecord(Record):
     """Sets (or, with value None, removes) a config. `resource_type` as in Kafka: 2 topic, 4 broker.
 
-    Types from 100 on are Pegel's own: 100 ACLs, 101 quotas, 102 the log's id. These resources have
-    an empty name, because releases that do not know them take any name but a topic's for a broker
-    id.
+    Types from 100 on are Pegel's own: 100 ACLs, 101 quotas, 102 the log's id, 103 what brokers have
+    declared. These resources have an empty name, because releases that do not know them take any
+    name but a topic's for a broker id.
     """
 
     resource_type: int

@@ -120,6 +120,8 @@ class HeartbeatRequest(Wire):
     `shortfalls`: of its followers, if it asks to be fenced or to shut down. `may_wait`: its
     shutdown may be put off until each of its partitions has a complete successor.
     `capacity`: as in the registration; controllers of 0.8.0 read it here.
+    `replication`: the broker's own settings for the replicas and the minimum of topics; None from
+    a broker of 0.8.0.
     """
 
     broker_id: int
@@ -142,6 +144,7 @@ class HeartbeatRequest(Wire):
     may_wait: bool = False
     load: ProcessorLoad = NO_LOAD
     capacity: Capacity = UNBOUNDED
+    replication: tuple[tuple[str, str], ...] | None = None
 
 
 @immutable

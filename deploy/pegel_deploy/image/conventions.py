@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 Variables = Mapping[str, str]
 
@@ -43,16 +43,8 @@ class Convention:
     name: str
     directories: tuple[str, ...]
     files: tuple[str, ...] = ()
-    defaults: Mapping[str, str] = field(default_factory=dict)
     has_default_listener: bool = False
 
-
-# From the server.properties that comes with Kafka.
-ONE_REPLICA = {
-    "offsets.topic.replication.factor": "1",
-    "transaction.state.log.replication.factor": "1",
-    "transaction.state.log.min.isr": "1",
-}
 
 APACHE = Convention(
     "apache/kafka and confluentinc/cp-kafka",
@@ -65,7 +57,6 @@ BITNAMI = Convention(
         "/bitnami/kafka/config/server.properties",
         "/opt/bitnami/kafka/config/server.properties",
     ),
-    defaults=ONE_REPLICA,
     has_default_listener=True,
 )
 WURSTMEISTER = Convention(
@@ -73,7 +64,6 @@ WURSTMEISTER = Convention(
     # That image uses the host name, and so leaves its records behind when it is recreated.
     directories=("/kafka/kafka-logs-{id}",),
     files=("/opt/kafka/config/server.properties",),
-    defaults=ONE_REPLICA,
     has_default_listener=True,
 )
 

@@ -25,7 +25,6 @@ from pegel_deploy.image import bitnami, wurstmeister
 from pegel_deploy.image.conventions import (
     APACHE,
     BITNAMI,
-    ONE_REPLICA,
     WURSTMEISTER,
     ContainerError,
     Convention,
@@ -49,7 +48,9 @@ _ALONE = {
     "advertised.listeners": "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093",
     "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,"
     "SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL",
-    "num.recovery.threads.per.data.dir": "1", **ONE_REPLICA,
+    "num.recovery.threads.per.data.dir": "1",
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1",
     "share.coordinator.state.topic.replication.factor": "1",
     "share.coordinator.state.topic.min.isr": "1",
 }  # fmt: skip
@@ -117,7 +118,7 @@ def prepare(
         environment = wurstmeister.translate(environment, host)
     if mounted is None:
         mounted = next((read(path) for path in convention.files if exists(path)), None)
-    found = properties_file.parse(mounted) if mounted else dict(convention.defaults)
+    found = properties_file.parse(mounted) if mounted else {}
     given_id = environment.get("CLUSTER_ID") or found.get("cluster.id")
     cluster_id = given_id or CLUSTER_ID
     found |= {
@@ -125,7 +126,7 @@ def prepare(
         for name, value in environment.items()
         if name.startswith("KAFKA_") and name not in _NO_SETTINGS
     }
-    if found.keys() <= {TOPICS_KEY}:
+    if convention is APACHE and found.keys() <= {TOPICS_KEY}:
         found |= _ALONE
     found = {name: _SUCCESSORS.get(value, value) for name, value in found.items()}
     # Kafka's own image takes the id from CLUSTER_ID alone, and ignores KAFKA_CLUSTER_ID.

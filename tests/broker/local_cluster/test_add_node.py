@@ -64,13 +64,12 @@ def test_a_node_that_fails_to_start_is_removed_again(
 
 
 @pytest.mark.parametrize(("options", "replicas"), [([], "2"), ([f"--set={REPLICAS}=1"], "1")])
-def test_a_spare_does_not_raise_the_default_number_of_replicas(
-    tmp_path, monkeypatch, options, replicas
-):
+def test_a_spare_takes_the_configured_number_of_replicas(tmp_path, monkeypatch, options, replicas):
     with Ports() as ports:
         layout = plan(tmp_path, 2, 1, None, 0, ports)
     (tmp_path / "node-1").mkdir(exist_ok=True)
-    (tmp_path / "node-1/server.properties").write_text(layout.properties(tmp_path, 1, []))
+    configured = layout.properties(tmp_path, 1, [f"{REPLICAS}=2"])
+    (tmp_path / "node-1/server.properties").write_text(configured)
     started = []
 
     def run_node(*_):

@@ -70,7 +70,7 @@ def test_nodes_keep_their_roles_and_ports(data):
         (ARBITER, "b"),
         (OBSERVER, "a"),
     ]
-    assert (layout.nodes[2].ports, layout.page, layout.replicas) == ((4001, 4004, 4007), 4100, 2)
+    assert (layout.nodes[2].ports, layout.page) == ((4001, 4004, 4007), 4100)
     for option in "--brokers=2", "--arbiters=0", "--observers=0", "--sasl":
         start(data, option, code=1)
     assert load(data) == layout

@@ -1,22 +1,10 @@
-"""Settings that apply only to the first start warn later; defaults of a local cluster."""
+"""Settings that apply only to the first start warn later."""
 
 from __future__ import annotations
 
-from pathlib import Path
-
-import pytest
-
-from pegel.runtime.parsing import properties_file
 from pegel.security.scram import Mechanism
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.config.server_properties import node_config
-from pegel_broker.local_cluster.layout import (
-    ARBITER,
-    BOTH,
-    Layout,
-    NodeLayout,
-    load,
-)
 from pegel_broker.network.authentication import way_to_users
 from pegel_broker.node.first_start_settings import ignored
 from pegel_controller.metadata import MetadataImage
@@ -36,7 +24,7 @@ def test_settings_without_effect_after_the_first_start_are_reported() -> None:
     (told,) = _ignored(**users)
     assert told.startswith("sasl.bootstrap.users.file is ignored: the cluster already has users")
     (told,) = _ignored(min_insync_replicas="2")
-    assert told.startswith("min.insync.replicas=2 is ignored: the cluster has 1")
+    assert told.startswith("min.insync.replicas=2 is overruled: an operator or another node")
     (told,) = _ignored(voters=(2, 3))
     assert "that are not voters: 1" in told
 
@@ -49,23 +37,3 @@ def test_a_cluster_without_users_says_how_to_create_one() -> None:
     assert "sasl.bootstrap.users.file" in told("SASL_PLAINTEXT://a:9092")
     beside = told("SASL_PLAINTEXT://a:9094,PLAINTEXT://a:9092")
     assert beside == "`pegel users add NAME` creates one, at the listener PLAINTEXT"
-
-
-@pytest.mark.parametrize(("brokers", "replicas"), [(1, "1"), (2, "2"), (3, "3"), (5, "3")])
-def test_a_new_topic_in_a_local_cluster_has_up_to_three_replicas(
-    brokers: int, replicas: str, tmp_path: Path
-) -> None:
-    roles = [BOTH] * brokers + [ARBITER]
-    layout = Layout(
-        "c", {i: NodeLayout((3 * i, 3 * i + 1, 3 * i + 2), r) for i, r in enumerate(roles, 1)}
-    )
-
-    def written(*settings: str) -> tuple[str | None, str | None]:
-        found = properties_file.parse(layout.properties(tmp_path, 1, settings))
-        return found.get("default.replication.factor"), found.get("default.min.insync.replicas")
-
-    assert written() == (replicas, "2")
-    assert written("default.replication.factor=1", "min.insync.replicas=1") == ("1", None)
-    layout.replicas = int(replicas)
-    layout.save(tmp_path)
-    assert load(tmp_path) == layout

@@ -8,6 +8,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel_controller.config import GROUP_CONFIGS
 from pegel_controller.config.group_keys import limits
 from pegel_controller.metadata.records import ConfigRecord
+from pegel_controller.metadata.replication_defaults import NOTES
 from pegel_controller.rpc import messages as m
 from tests.controller.control.harness import Harness
 
@@ -36,7 +37,8 @@ def _alter(h: Harness, *resources: Resource, **more: bool) -> list[tuple[int, st
 
 
 def _set(h: Harness, kind: int = TOPIC, name: str = "t") -> dict[str, str]:
-    return dict(h.controller.proposed.image.configs.get((kind, name), {}))
+    stored = h.controller.proposed.image.configs.get((kind, name), {})
+    return {key: value for key, value in stored.items() if key not in NOTES}
 
 
 @pytest.mark.parametrize(

@@ -70,6 +70,7 @@ def test_lowering_min_isr_ends_the_eligibility_of_removed_replicas(of_all_topics
 def test_enabling_unclean_elections_elects_leaders_at_once(of_all_topics: bool) -> None:
     """A live replica leads each offline partition, and only those."""
     h = three()
+    h.configure("min.insync.replicas", "1")
     assert not h.create("safe", unclean_leader_election_enable="false").error
     assert not h.create("led").error
     for topic in ("t", "safe"):
@@ -93,7 +94,7 @@ def test_enabling_unclean_elections_elects_leaders_at_once(of_all_topics: bool) 
 
 
 def test_disabling_unclean_elections_elects_nobody() -> None:
-    h = three()
+    h = three(min_insync_replicas="1")
     leader = h.partition().leader
     assert not h.alter((leader,))
     h.kill(leader)

@@ -15,7 +15,7 @@ REQUEST = m.CreateTopicsRequest((m.CreatableTopic("t", -1, 3),))
 def h():
     harness = Harness()
     harness.start(1, 2, 3)
-    harness.create("other")
+    harness.create("other", min_insync_replicas="1")
     return harness
 
 
@@ -47,4 +47,6 @@ def test_a_broker_that_was_fenced_meanwhile_is_not_in_sync(h):
 
 def test_a_setting_that_was_changed_meanwhile_applies(h):
     _, created = create_after(h, lambda: h.configure("min.insync.replicas", "3"))
-    assert (RESOURCE_TOPIC, created.name) not in h.image.configs, "no override lowers the minimum"
+    assert "min.insync.replicas" not in h.image.configs[RESOURCE_TOPIC, created.name], (
+        "no override lowers the minimum"
+    )

@@ -374,7 +374,7 @@ def test_the_history_names_the_brokers_that_are_needed() -> None:
 def test_a_requested_unclean_election_chooses_the_best_known_log_end() -> None:
     h = Harness()
     h.start(1, 2, 3)
-    assert not h.create("t", 1, 3).error
+    assert not h.create("t", 1, 3, min_insync_replicas="1").error
     leader, second, third = h.partition().replicas
     assert not h.alter((leader,))
     h.kill(leader)

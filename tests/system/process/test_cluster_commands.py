@@ -48,7 +48,7 @@ def test_a_node_is_added_gets_its_share_and_is_removed_again():
         return pegel_command(cluster, "cluster", "remove", "2")[2]
 
     with LocalCluster(1, settings=PATIENT) as cluster, pegel.Client(cluster.bootstrap) as client:
-        client.create_topic("t", partitions=2)
+        client.create_topic("t", partitions=2, replication=1)
         add = [sys.executable, "-m", "pegel", "cluster", "add", "--controller", "--json"]
         add.append(f"--data-dir={cluster.data_dir}")
         pipe = subprocess.PIPE

@@ -49,6 +49,41 @@ def test_an_upgrade_from_a_recent_release_and_back(commit: str, tmp_path: Path) 
         asyncio.run(main(nodes, sources_of(commit, tmp_path / "old")))
 
 
+def test_the_defaults_for_replicas_outlast_a_rollback(tmp_path: Path) -> None:
+    """Topics of 0.8.0 keep their replicas and their minimum, and 0.8.0 keeps those of new ones."""
+
+    async def shapes(client: pegel.AsyncClient) -> dict[str, tuple[int, str]]:
+        topics = await client.admin.list_topics(internal=True)
+        minimums = await client.admin.topic_settings(
+            "min.insync.replicas", [t.name for t in topics]
+        )
+        return {t.name: (min(len(p.isr) for p in t.partitions), minimums[t.name]) for t in topics}
+
+    async def until_shapes(client: pegel.AsyncClient, expected: dict[str, tuple[int, str]]) -> None:
+        while await shapes(client) != expected:
+            await asyncio.sleep(0.2)
+
+    async def main(nodes: Nodes, old: Path) -> None:
+        async with asyncio.timeout(2 * PATIENCE), pegel.AsyncClient(nodes.bootstrap) as client:
+            await client.admin.create_topic("t", partitions=3, replication=3)
+            await client.admin.create_topic("single")
+            await client.admin.create_topic("__consumer_offsets", partitions=2, replication=1)
+            expected = {"t": (3, "1"), "single": (1, "1"), "__consumer_offsets": (3, "2")}
+            async with Load(client, "t", 3) as load:
+                await roll(nodes, ROOT, load)
+                await until_shapes(client, expected)
+                await client.admin.create_topic("new")
+                await roll(nodes, old, load)
+            await client.admin.alter_config("topic", "new", {"retention.ms": 3_600_000})
+            await until_shapes(client, expected | {"new": (3, "2")})
+            assert await load.findings(client) == []
+
+    old = sources_of(COMMITS["0.8.0"], tmp_path / "old")
+    with Ports() as ports, closing(Nodes(tmp_path, ports)) as nodes:
+        nodes.start_all(old)
+        asyncio.run(main(nodes, old))
+
+
 @pytest.mark.nightly
 def test_an_open_transaction_outlasts_an_upgrade(tmp_path: Path) -> None:
     """The producer snapshots of 0.4.0 have no entry for its age."""

@@ -278,7 +278,8 @@ def test_one_damaged_file_costs_no_record(kind: str, way: str, moment: str) -> N
 def test_a_restart_does_not_forget_that_a_folder_has_vanished(replicas: list[int]) -> None:
     with story(1, Shape(nodes=3)) as told:
         nodes = told.cluster.nodes
-        told.run(told.client.admin.create_topic("v", assignment={0: replicas}))
+        config = {"min.insync.replicas": 1}  # so that only broker 1 may lead
+        told.run(told.client.admin.create_topic("v", assignment={0: replicas}, config=config))
         told.run(told.client.send("v", b"acknowledged"))
         for machine in reversed(nodes.values()):
             machine.down = 1

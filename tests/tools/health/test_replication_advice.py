@@ -19,7 +19,6 @@ NAME = "__transaction_state"
         (3, 3, 1, "32", ["--set min.insync.replicas=2"]),
         (3, 3, 2, "32", []),
         (3, 3, 1, "31", []),
-        (3, 1, 1, "11", []),
     ],
 )
 def test_the_advice_follows_brokers_and_settings(brokers, replicas, minimum, configured, options):
@@ -64,3 +63,16 @@ def test_the_topics_of_a_small_or_grown_site_share_one_note(brokers, internal, m
     commands = [one for note in notes for one in note.command.split(" && ")]
     assert commands == [f"pegel topics alter a {option}" for option in options]
     assert all("a and 2 other topics" in note.text for note in notes)
+
+
+@pytest.mark.parametrize("brokers", [1, 2, 4])
+def test_several_brokers_are_not_healthy_with_a_topic_of_one_replica(brokers):
+    topics = [topic(1, (1,), (1,), name) for name in ("orders", NAME)]
+    verdict = judge(ClusterFacts(cluster(brokers=brokers), topics, {"orders": 1, NAME: 1}))
+    if brokers == 1:
+        assert verdict.health is Health.HEALTHY
+        return
+    (problem,) = verdict.problems
+    assert problem.health is Health.DEGRADED
+    assert problem.text.startswith(f"{NAME}, orders have only one replica")
+    assert problem.command == f"pegel topics alter {NAME} orders --replication {min(3, brokers)}"

@@ -71,6 +71,7 @@ CAUSES: Mapping[str, str] = {
     Reason.REASSIGNED: "its replicas are being moved",
     Reason.REPLACED: "a replica's broker is lost for good, and a new replica takes its place",
     Reason.RACK_IS_BACK: "two replicas shared a rack while another rack was away; one moves back",
+    Reason.GROWN: "brokers have joined, so it gets the replicas that it lacked",
     Reason.MOVED: "the move of its replicas has finished",
     Reason.LEADER_MOVES_AWAY: "the previous leader's replica is being moved to another broker",
     Reason.REASSIGNMENT_CANCELLED: "the move of its replicas was cancelled",
@@ -80,6 +81,7 @@ MOVES = {
     Reason.REASSIGNED,
     Reason.REPLACED,
     Reason.RACK_IS_BACK,
+    Reason.GROWN,
     Reason.MOVED,
     Reason.REASSIGNMENT_CANCELLED,
 }

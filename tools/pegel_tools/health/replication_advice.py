@@ -1,7 +1,7 @@
 """Topics whose replication does not suit the size of the cluster. Pure.
 
-Topics are created once, for the brokers that exist then. Like other risks of the set-up, the
-findings leave the cluster healthy.
+Like other risks of the set-up, most findings leave the cluster healthy. A topic with one replica
+does not, because the loss of one disk would take its records.
 """
 
 from __future__ import annotations
@@ -13,6 +13,11 @@ from pegel.admin.types import ClusterDescription, QuorumDescription, TopicDescri
 from pegel.runtime.plurals import counted
 from pegel_tools.health.config_mismatch import Settings
 from pegel_tools.health.problem import Health, Problem
+from pegel_tools.health.sparing import name_topics
+
+ONE_REPLICA = "one replica"
+_USUAL_REPLICAS = 3
+_ALTERED_MAX = 5  # topics in the printed command
 
 
 class _Use(NamedTuple):
@@ -50,7 +55,7 @@ def replication_problems(
     has_grown = False
     for topic in topics:
         use, minimum = _USES.get(topic.name), min_insync_replicas.get(topic.name)
-        if use is None or minimum is None or not topic.partitions:
+        if use is None or minimum is None or not topic.partitions or _has_one_replica(topic):
             continue
         replicas = min(len(p.replicas) for p in topic.partitions)
         possible = max(replicas, min(live, _lowest(settings, use.replicas_setting)))
@@ -75,6 +80,24 @@ def replication_problems(
     # In any other cluster, a user's topic has two replicas by choice.
     if has_grown or (len(cluster.brokers) == 2 and len(quorum.voters) > 2):
         yield from _user_topic_problems(topics, min_insync_replicas, has_grown=has_grown)
+
+
+def single_replica_problems(
+    cluster: ClusterDescription, topics: Sequence[TopicDescription]
+) -> Iterator[Problem]:
+    """Name the topics that have one replica, although the cluster has brokers for more."""
+    names = sorted(topic.name for topic in topics if _has_one_replica(topic))
+    if names and len(cluster.brokers) > 1:
+        verb = "has" if len(names) == 1 else "have"
+        text = f"{name_topics(names)} {verb} only one replica: the loss of one disk loses records"
+        replicas = min(_USUAL_REPLICAS, len(cluster.brokers))
+        command = f"pegel topics alter {' '.join(names[:_ALTERED_MAX])} --replication {replicas}"
+        yield Problem(Health.DEGRADED, text, command, ONE_REPLICA, {"topics": names})
+
+
+def _has_one_replica(topic: TopicDescription) -> bool:
+    """A partition without a leader is reported by itself, and cannot get a replica now."""
+    return any(len(p.replicas) == 1 and p.leader >= 0 for p in topic.partitions)
 
 
 def _user_topic_problems(

@@ -52,7 +52,7 @@ from pegel_tools.health.node_findings import (
 from pegel_tools.health.problem import Health, Problem, document, worst, worst_first
 from pegel_tools.health.racks import shared_rack_problems
 from pegel_tools.health.rebuilds import Rebuild, find_rebuilds
-from pegel_tools.health.replication_advice import replication_problems
+from pegel_tools.health.replication_advice import replication_problems, single_replica_problems
 from pegel_tools.health.unchecked import Cause, Unchecked
 from pegel_tools.health.writes import Brokers, Writes, count
 
@@ -206,6 +206,7 @@ def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
     if undecided is None:
         found += waiting_problems(topics, facts.elections, brokers.live)
         found += recent_loss_problems(topics, facts.elections)
+        found += single_replica_problems(cluster, topics)
         if facts.quorum is not None:
             found += quorum_problems(facts.quorum, facts.here)
             found += only_voter_problems(cluster, facts.quorum)

@@ -96,10 +96,11 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     """Check the cluster's health; the exit code is for scripts.
 
     While the cluster is healthy, any one node may fail: the others continue, and no acknowledged
-    record is lost. There are two exceptions: the node of the only voter, which is named, and a
-    topic whose min.insync.replicas equals its number of replicas, which cannot be written while one
-    is missing. In every state, --json lists the nodes and the racks that could fail now, one at a
-    time, without stopping anything ("can_lose", "can_lose_racks"), and says
+    record is lost. So a topic with one replica makes a cluster of several brokers degraded. Two
+    losses can still stop a healthy cluster: that of the only voter, which is named, and that of a
+    broker whose topic has a min.insync.replicas that requires all replicas. In every state, --json
+    lists the nodes and the racks that could fail now, one at a time, without stopping anything
+    ("can_lose", "can_lose_racks"), and says
     whether each node runs, and may be stopped for a restart ("spare"). Events of the last five
     seconds may be missing. If a node is only a controller, a disk that hangs is noticed only when
     the metadata changes. Whatever could not be checked is named, in --json under "unchecked".

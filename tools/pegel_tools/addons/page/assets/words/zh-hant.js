@@ -162,6 +162,7 @@ export const zh = {
   "problem.group rebalancing": ({ group }) => `群組 ${group} 卡在重新平衡：消費者在等一個沒有重新加入的成員`,
   "problem.page outdated": "這個頁面的節點連不到現任 controller，頁面內容可能已過時",
   "problem.no spare replica": ({ topic, replicas, minimum }) => `${topic} 有 ${replicas} 個副本，且 min.insync.replicas=${minimum}：失去一個 broker 就無法寫入`,
+  "problem.one replica": ({ topics }) => `${topics.slice(0, 5).join("、")}${topics.length > 5 ? " 等" : ""} 只有一個副本：失去一顆磁碟就會遺失紀錄`,
   "problem.outgrown topic": ({ topic, replicas, minimum }) => `${topic} 有 ${replicas} 個副本，且 min.insync.replicas=${minimum}：以現有的 broker 數量可以更安全`,
   "problem.one voter": ({ node }) => `節點 ${node} 是唯一的投票者：失去它，controller 就無法做決定`,
   "problem.shared rack": ({ partitions: n, racks }) => `${n3(n)} 個分割區有多個副本在同一個機架（${racks.join("、")}），另一個機架卻沒有副本`,

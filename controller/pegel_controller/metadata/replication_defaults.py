@@ -1,0 +1,82 @@
+"""What the metadata remembers about the default replicas and minimum of topics.
+
+All of it is stored as configs, because every release keeps those. A topic's notes are configs of
+the topic that no client sees, so they are deleted with the topic.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+
+from pegel_controller.metadata.image import MetadataImage
+from pegel_controller.metadata.records import ConfigRecord
+
+MIN_ISR = "min.insync.replicas"
+DEFAULT_MIN_ISR = "default.min.insync.replicas"
+DEFAULT_REPLICAS = "default.replication.factor"
+# The settings for the replicas of each internal topic, and for its minimum if it has its own.
+INTERNAL_SETTINGS: Mapping[str, tuple[str, str | None]] = {
+    "__consumer_offsets": ("offsets.topic.replication.factor", None),
+    "__share_group_state": (
+        "share.coordinator.state.topic.replication.factor",
+        "share.coordinator.state.topic.min.isr",
+    ),
+    "__transaction_state": (
+        "transaction.state.log.replication.factor",
+        "transaction.state.log.min.isr",
+    ),
+}
+# The controller decides with these settings, so brokers declare their values to it.
+_DECLARED = frozenset(
+    (
+        MIN_ISR,
+        DEFAULT_MIN_ISR,
+        DEFAULT_REPLICAS,
+        *(s for both in INTERNAL_SETTINGS.values() for s in both if s),
+    )
+)
+
+# The note of a topic whose minimum nobody has chosen. Its value is the minimum that the controller
+# has given the topic, or ``NO_MINIMUM``. A controller of 0.8.0 leaves the note as it is when an
+# operator sets a minimum; the two values then differ, and the note no longer counts.
+MINIMUM_NOTE = "pegel.default.minimum"
+NO_MINIMUM = "none"
+# The note of a topic that is ``SHORT`` of replicas because the cluster had too few brokers, or of
+# an internal topic whose number of replicas an operator has ``CHOSEN``.
+REPLICAS_NOTE = "pegel.default.replicas"
+SHORT, CHOSEN = "short", "chosen"
+NOTES = (MINIMUM_NOTE, REPLICAS_NOTE)
+
+# This resource has what each broker has declared, under the broker's id. It also has ``MIN_ISR``
+# once somebody has chosen the cluster's minimum: every cluster has one, so 1 alone proves nothing.
+RESOURCE_DECLARED = 103
+
+
+def has_default_minimum(configs: Mapping[str, str]) -> bool:
+    """Whether the topic with these configs leaves its min.insync.replicas to the controller."""
+    return configs.get(MINIMUM_NOTE) == configs.get(MIN_ISR, NO_MINIMUM)
+
+
+def to_declare(settings: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+    """The settings in a broker's properties file that it declares to the controller."""
+    return tuple((key, settings[key].strip()) for key in sorted(_DECLARED & settings.keys()))
+
+
+def declared_by(image: MetadataImage, broker: int) -> Mapping[str, str] | None:
+    """The settings that the broker has declared; None if it never has, as with 0.8.0."""
+    text = image.configs.get((RESOURCE_DECLARED, ""), {}).get(str(broker))
+    return None if text is None else dict(json.loads(text))
+
+
+def declaration(broker: int, settings: Mapping[str, str] | None) -> ConfigRecord:
+    text = None if settings is None else json.dumps(settings, sort_keys=True)
+    return ConfigRecord(RESOURCE_DECLARED, "", str(broker), text)
+
+
+def is_minimum_chosen(image: MetadataImage) -> bool:
+    """Whether somebody has set the cluster's min.insync.replicas."""
+    return MIN_ISR in image.configs.get((RESOURCE_DECLARED, ""), {})
+
+
+MINIMUM_IS_CHOSEN = ConfigRecord(RESOURCE_DECLARED, "", MIN_ISR, CHOSEN)
