@@ -451,7 +451,7 @@ class Controller:
         added = Counter[int]()
 
         def plan(topic: m.CreatePartitionsTopic) -> list[r.Record]:
-            made = plan_growth(self.proposed, topic, room, self._random)
+            made = plan_growth(self.proposed, topic, room, added, self._random)
             needed = new_replicas(made)
             check_room(self.proposed, needed, added)
             allowance.take(len(made))

@@ -1,7 +1,8 @@
 """Rack-aware replica placement: leaders and replicas are spread evenly over brokers and racks."""
 
-from collections.abc import Sequence
-from itertools import cycle, islice
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from itertools import chain, cycle, islice
 from random import Random
 
 from pegel_controller.metadata.image import BrokerState
@@ -31,6 +32,61 @@ def place(
         others = others[shift:] + others[:shift] + fenced
         placed.append(_choose(live[first], others, replication_factor))
     return list(islice(cycle(placed), partitions))
+
+
+def fits(placed: Sequence[tuple[int, ...]], room: Mapping[int, int]) -> bool:
+    """``room``: how many more replicas each broker with a bound can take."""
+    if not room:
+        return True
+    needed = Counter(chain.from_iterable(placed))
+    return all(needed[broker] <= left for broker, left in room.items())
+
+
+def place_within(
+    brokers: Sequence[BrokerState],
+    partitions: int,
+    replication_factor: int,
+    room: Mapping[int, int],
+) -> list[tuple[int, ...]] | None:
+    """Like ``place``, but no broker gets more than its ``room``. None if the replicas do not fit.
+
+    A broker is *scarce* if it cannot take a replica of each remaining partition. Scarce brokers are
+    used only as far as the remaining partitions can do without them.
+    """
+    free = {b.node_id: room.get(b.node_id, partitions) for b in brokers}
+    leads, holds = Counter[int](), Counter[int]()
+    placed = []
+    for left in range(partitions, 0, -1):
+        spare = sum(min(count, left) for count in free.values()) - left * replication_factor
+        if spare < 0:
+            return None
+        scarce_max = replication_factor + spare - sum(count >= left for count in free.values())
+        # Each later partition needs a live broker to lead it.
+        live_max = sum(free[b.node_id] for b in brokers if b.eligible) - (left - 1)
+        chosen: list[BrokerState] = []
+        while len(chosen) < replication_factor:
+            able = [
+                b
+                for b in brokers
+                if b not in chosen
+                and free[b.node_id] >= (1 if scarce_max > 0 else left)
+                and (live_max > 0 if b.eligible else chosen)
+            ]
+            if not able:
+                return None
+            racks = {b.rack for b in chosen} - {None}
+            counts = holds if chosen else leads
+            best = min(able, key=lambda b: (b.rack in racks, not b.eligible, counts[b.node_id]))
+            scarce_max -= free[best.node_id] < left
+            live_max -= best.eligible
+            chosen.append(best)
+        replicas = tuple(b.node_id for b in chosen)
+        leads[replicas[0]] += 1
+        holds.update(replicas)
+        for broker in replicas:
+            free[broker] -= 1
+        placed.append(replicas)
+    return placed
 
 
 def _choose(first: BrokerState, others: Sequence[BrokerState], count: int) -> tuple[int, ...]:

@@ -160,6 +160,14 @@ class ProposedState:
         state = self._image.brokers.get(broker)
         return UNBOUNDED if state is None else state.capacity
 
+    def room(self, planned: Mapping[int, int]) -> dict[int, int]:
+        """How many more replicas each broker with a bound can take, after the ``planned`` ones."""
+        return {
+            broker: max(0, most - self.replica_count(broker) - planned.get(broker, 0))
+            for broker, state in self._image.brokers.items()
+            if (most := state.capacity.replicas_max) >= 0
+        }
+
     def led_by(self, broker: int) -> list[PartitionKey]:
         return [key for key in self.partitions_of(broker) if self.partition(key).leader == broker]
 

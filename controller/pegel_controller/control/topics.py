@@ -3,6 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from itertools import chain
 from random import Random
 from uuid import UUID
 
@@ -16,7 +17,7 @@ from pegel_controller.config.topic_keys import FENCING_LOCK
 from pegel_controller.control.defaults import Defaults
 from pegel_controller.control.drafts import Draft
 from pegel_controller.control.options import ControllerOptions
-from pegel_controller.control.placement import place
+from pegel_controller.control.placement import fits, place, place_within
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.metadata.extension import SHARED_STATE
 from pegel_controller.metadata.features import level_of
@@ -115,18 +116,21 @@ def draft_topics(
     room = options.partitions_per_request_max
     named = Counter(topic.name for topic in request.topics)
     taken = by_folded_name(proposed.image)
+    planned = Counter[int]()
     for topic in request.topics:
         if named[topic.name] > 1:
             continue
         records: list[Record] = []
         try:
             topic_id, count, factor, records = plan_topic(
-                proposed, topic, taken, room, random, options
+                proposed, topic, taken, room, planned, random, options
             )
         except TopicError as error:
             result = CreateTopicResult(topic.name, error=error.code, message=error.message)
         else:
             room -= count
+            if fits(placed := _placed(records), proposed.room(planned)):  # else it will be refused
+                planned.update(chain.from_iterable(placed))
             result = CreateTopicResult(topic.name, topic_id, 0, None, count, factor)
             if not request.validate_only:
                 taken[folded(topic.name)] = topic.name
@@ -140,11 +144,16 @@ def draft_topics(
     return draft
 
 
+def _placed(records: Sequence[Record]) -> list[tuple[int, ...]]:
+    return [record.replicas for record in records if isinstance(record, PartitionRecord)]
+
+
 def plan_topic(
     proposed: ProposedState,
     topic: CreatableTopic,
     taken: Mapping[str, str],
     room: int,
+    planned: Mapping[int, int],
     random: Random,
     options: ControllerOptions,
 ) -> tuple[UUID, int, int, list[Record]]:
@@ -153,7 +162,7 @@ def plan_topic(
     Raises ``TopicError``.
 
     The argument ``taken`` holds the names of all existing topics, as returned by
-    ``by_folded_name``.
+    ``by_folded_name``. ``planned`` counts, by broker, the replicas of the request's earlier topics.
     """
     check_name(topic.name)
     if topic.name == _CONTROLLERS_LOG:
@@ -180,7 +189,7 @@ def plan_topic(
     if topic.assignments:
         placed = _manual(proposed, topic)
     else:
-        placed = _automatic(proposed, topic, defaults, room, random, options)
+        placed = _automatic(proposed, topic, defaults, room, planned, random, options)
     if len(placed) > room:
         message = f"This request has room for only {room} partitions: create fewer at a time"
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)
@@ -203,6 +212,7 @@ def _automatic(
     topic: CreatableTopic,
     defaults: Defaults,
     room: int,
+    planned: Mapping[int, int],
     random: Random,
     options: ControllerOptions,
 ) -> list[tuple[int, ...]]:
@@ -221,12 +231,13 @@ def _automatic(
     if count > options.partitions_per_topic_max:
         message = f"A topic may have at most {options.partitions_per_topic_max} partitions."
         raise TopicError(ErrorCode.INVALID_PARTITIONS, message)
-    return place_checked(proposed, count, factor, random)
+    return place_checked(proposed, count, factor, planned, random)
 
 
 def place_checked(
-    proposed: ProposedState, count: int, factor: int, random: Random
+    proposed: ProposedState, count: int, factor: int, planned: Mapping[int, int], random: Random
 ) -> list[tuple[int, ...]]:
+    """Place the replicas within the brokers' bounds, if they fit there; see ``check_room``."""
     brokers = [b for _, b in sorted(proposed.image.brokers.items())]
     prefix = f"The replication factor cannot be {factor}: "
     if factor > len(brokers):
@@ -235,7 +246,8 @@ def place_checked(
     if not any(b.eligible for b in brokers):
         message = prefix + "no broker is live."
         raise TopicError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
-    return place(brokers, count, factor, random)
+    placed, room = place(brokers, count, factor, random), proposed.room(planned)
+    return placed if fits(placed, room) else place_within(brokers, count, factor, room) or placed
 
 
 def check_replicas(proposed: ProposedState, replicas: tuple[int, ...], factor: int) -> None:
@@ -295,7 +307,11 @@ def new_partitions(
 
 
 def plan_growth(
-    proposed: ProposedState, topic: CreatePartitionsTopic, room: int, random: Random
+    proposed: ProposedState,
+    topic: CreatePartitionsTopic,
+    room: int,
+    planned: Mapping[int, int],
+    random: Random,
 ) -> list[Record]:
     """Return the records that add partitions to one topic. Raises ``TopicError``."""
     state = proposed.image.topics_by_name.get(topic.name)
@@ -324,7 +340,7 @@ def plan_growth(
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)
     factor = len(state.partitions[0].target)
     if topic.assignments is None:
-        placed = place_checked(proposed, added, factor, random)
+        placed = place_checked(proposed, added, factor, planned, random)
     else:
         if len(topic.assignments) != added:
             message = (

@@ -1,5 +1,7 @@
 """No broker gets more replicas than its memory holds, and the replicas that it has stay."""
 
+from random import Random
+
 import pytest
 
 from pegel.protocol.errors import ErrorCode
@@ -110,3 +112,34 @@ def test_a_new_controller_knows_the_bound_before_any_heartbeat():
     assert decode_snapshot(encode_snapshot(h.image)).brokers[1].capacity.replicas_max == 2
     h.fail_over()
     assert h.create("t", 3, 1).error == REFUSED
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_only_what_fits_nowhere_is_refused(seed):
+    random = Random(seed)
+    bounds = [random.randint(0, 12) for _ in range(random.randint(3, 6))]
+    factor = random.randint(1, 3)
+    most = max(n for n in range(80) if sum(min(room, n) for room in bounds) >= n * factor)
+    h = cluster(*bounds)
+    assert h.create("t", most + 1, factor).error == REFUSED
+    if most:
+        assert not h.create("t", most, factor).error
+        assert all(count <= bounds[broker - 1] for broker, count in loads(h).items())
+
+
+def test_the_topics_and_partitions_of_one_request_avoid_the_brokers_that_it_fills():
+    h = cluster(None, None, None, 2)
+    assert create(h, *(m.CreatableTopic(name, 4, 3) for name in "abc")) == [0, 0, 0]
+    more = m.CreatePartitionsRequest(tuple(m.CreatePartitionsTopic(name, 7) for name in "ab"))
+    assert not any(
+        t.error for t in h.commit(h.controller.create_partitions(h.now, more)).response.topics
+    )
+    assert loads(h)[4] == 2
+    assert {h.partition("a", number).leader for number in (4, 5, 6)} == {1, 2, 3}
+
+
+def test_the_room_of_live_brokers_is_kept_for_the_leaders():
+    h = cluster(2, 2, None)
+    h.kill(3)
+    assert not h.create("t", 4, 2).error
+    assert sorted(h.partition("t", number).leader for number in range(4)) == [1, 1, 2, 2]

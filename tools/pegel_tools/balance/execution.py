@@ -73,14 +73,18 @@ class ExecutionResult:
 
 async def look(admin: Admin, timeout: float) -> Cluster:
     """The cluster as it will be after the current reassignments. Raises PegelError."""
-    described, topics, moves, sizes = await asyncio.gather(
+    described, topics, moves, sizes, bounds = await asyncio.gather(
         admin.describe_cluster(timeout=timeout),
         admin.list_topics(internal=True, timeout=timeout),
         admin.list_reassignments(timeout=timeout),
         replica_sizes(admin, timeout),
+        _bounds(admin, timeout),
     )
     by_partition = {move.partition: move for move in moves}
-    brokers = tuple(BrokerLoad(b.node_id, b.rack, not b.fenced) for b in described.brokers)
+    brokers = tuple(
+        BrokerLoad(b.node_id, b.rack, not b.fenced, bounds.get(b.node_id, -1))
+        for b in described.brokers
+    )
     partitions, moving = [], []
     for topic in topics:
         for p in topic.partitions:
@@ -94,6 +98,13 @@ async def look(admin: Admin, timeout: float) -> Cluster:
             behind = tuple(b for b in replicas if b not in p.isr)
             partitions.append(PartitionLoad(key, replicas, size, behind, adding, p.leader >= 0))
     return Cluster(brokers, tuple(partitions), tuple(moving))
+
+
+async def _bounds(admin: Admin, timeout: float) -> dict[int, int]:
+    """The most replicas that each broker takes. Apache Kafka's brokers have no such bound."""
+    with suppress(PegelError):  # The controller still refuses a move beyond a bound.
+        return {n.node_id: n.replicas_max for n in await admin.describe_nodes(timeout=timeout)}
+    return {}
 
 
 async def check_nothing_hidden(

@@ -17,12 +17,14 @@ class PlanError(PegelError, ValueError):
 class BrokerLoad:
     """One broker, as the planner sees it.
 
-    ``live``: whether it can get replicas and lead.
+    ``live``: whether it can get replicas and lead. ``replicas_max``: the bound on its replicas, or
+    -1 if it has none.
     """
 
     node_id: int
     rack: str | None = None
     live: bool = True
+    replicas_max: int = -1
 
 
 @dataclass(frozen=True, slots=True)

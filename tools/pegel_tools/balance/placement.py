@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Iterator, Sequence
 from heapq import heapify, heappop, heappush
 
-from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad, Plan, shares
+from pegel.runtime.plurals import joined
+from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad, Plan, PlanError, shares
 
 
 class Placement:
@@ -42,6 +43,14 @@ class Placement:
                     self._add_replica(number, broker, p.size_bytes)
         self._heap = [(self.count[b], self.size[b], b) for b in self.staying]
         heapify(self._heap)
+        # A replica that moves away frees no room here, because the broker keeps it until the move
+        # has finished.
+        self._room = {
+            b.node_id: b.replicas_max - self.count[b.node_id]
+            for b in brokers
+            if b.replicas_max >= 0 and b.node_id in self.count
+        }
+        self._received: dict[int, dict[int, None]] = {b: {} for b in self.staying}
 
     def _add_replica(self, number: int, broker: int, size: int) -> None:
         self.count[broker] += 1
@@ -52,12 +61,15 @@ class Placement:
     def move(self, number: int, giver: int, receiver: int, reason: str) -> None:
         """The receiver takes the giver's place in the order of preference."""
         self.moved += 1
+        self._pass_on(number, giver, receiver)
+        self.reasons.setdefault(number, []).append(reason)
+
+    def _pass_on(self, number: int, giver: int, receiver: int) -> None:
         replicas = self.replicas[number]
         assert receiver not in replicas
         replicas[replicas.index(giver)] = receiver
         self._release(number, giver)
         self._receive(number, receiver)
-        self.reasons.setdefault(number, []).append(reason)
 
     def add(self, number: int, receiver: int) -> None:
         """Give a partition one more replica, last in the order of preference."""
@@ -76,10 +88,13 @@ class Placement:
             self.topic_count[self.topic(number)][giver] -= 1
             self.size[giver] -= self.partitions[number].size_bytes
             del self.holds[giver][number]
+            self._received[giver].pop(number, None)
             heappush(self._heap, (self.count[giver], self.size[giver], giver))
 
     def _receive(self, number: int, receiver: int) -> None:
         self._add_replica(number, receiver, self.partitions[number].size_bytes)
+        if receiver not in self.partitions[number].replicas:
+            self._received[receiver][number] = None
         heappush(self._heap, (self.count[receiver], self.size[receiver], receiver))
 
     def plan(self) -> Plan:
@@ -115,6 +130,44 @@ class Placement:
     def whole(self, number: int) -> bool:
         """Whether all its replicas are on brokers that are live and remain; else leave it alone."""
         return all(b in self.count for b in self.replicas[number])
+
+    # -- bounds
+
+    def has_room(self, broker: int) -> bool:
+        """Whether the broker's bound allows one more replica."""
+        return broker not in self._room or len(self._received[broker]) < self._room[broker]
+
+    def make_room(self, number: int) -> int:
+        """Return a broker that can take a replica of this partition, although none has room now.
+
+        A full broker passes a replica that this plan gives it on to another one, which may in turn
+        pass one on.
+
+        Raises:
+            PlanError: the replicas do not fit, however they are placed.
+        """
+        full = [b for b in self.staying if b not in self.replicas[number]]
+        came_by: dict[int, tuple[int, int] | None] = dict.fromkeys(full)
+        queue = deque(full)
+        while queue:
+            broker = queue.popleft()
+            if self.has_room(broker):
+                while (step := came_by[broker]) is not None:
+                    self._pass_on(*step, broker)
+                    broker = step[1]
+                return broker
+            for other in self.staying:
+                if other not in came_by:
+                    able = (n for n in self._received[broker] if n not in self.holds[other])
+                    if (passed := next(able, None)) is not None:
+                        came_by[other] = passed, broker
+                        queue.append(other)
+        raise PlanError(
+            f"no broker has room for a replica of {self.partitions[number].partition}: "
+            f"{'broker' if len(full) == 1 else 'brokers'} {joined(full)} would exceed the bound on "
+            "replicas; delete topics, give them more memory (or raise broker.replicas.max), or add "
+            "a broker"
+        )
 
     # -- topics
 

@@ -11,6 +11,8 @@ Pure. It works in this order; each step preserves what the previous ones achieve
 6. balance preferred leaders to within one, in each topic and then in total, as far as the replicas
    allow (``leaders``).
 
+No step gives a broker more replicas than its bound allows.
+
 Partitions with a replica on a broker that is down take part only in step 1: they lack a replica,
 and the controller replaces lost brokers itself.
 """
@@ -61,7 +63,7 @@ def plan(
             copying.
 
     Raises:
-        PlanError: a broker is unknown, or too few would remain.
+        PlanError: a broker is unknown, or too few would remain or have room.
     """
     gone = set(leaving)
     unknown = gone - {b.node_id for b in brokers}
@@ -136,7 +138,7 @@ def _receiver(state: Placement, number: int, giver: int) -> int:
     # The highest possible number of racks: further search would not improve it.
     best = min(len(replicas), len(state.racks) or len(replicas))
     for broker in state.least_loaded():
-        if broker in replicas:
+        if broker in replicas or not state.has_room(broker):
             continue
         if not state.racks or state.rack_count(number, giver, broker) >= best:
             return broker
@@ -144,8 +146,7 @@ def _receiver(state: Placement, number: int, giver: int) -> int:
             number, giver, fallback
         ):
             fallback = broker
-    assert fallback >= 0  # guaranteed by _check_room
-    return fallback
+    return fallback if fallback >= 0 else state.make_room(number)
 
 
 def _part_racks(state: Placement) -> None:
@@ -163,7 +164,7 @@ def _part_racks(state: Placement) -> None:
                 (
                     b
                     for b in state.least_loaded()
-                    if b not in replicas and state.rack[b] not in seen
+                    if b not in replicas and state.rack[b] not in seen and state.has_room(b)
                 ),
                 None,
             )
@@ -188,7 +189,7 @@ def _even_topic(state: Placement, topic: str) -> None:
 
     while offers:
         giver = max(offers, key=load)
-        receivers = [b for b in state.staying if held[b] <= held[giver] - 2]
+        receivers = [b for b in state.staying if held[b] <= held[giver] - 2 and state.has_room(b)]
         if not receivers:
             return
         possible = (
@@ -242,6 +243,8 @@ def _give_one(
         theirs = state.count[receiver]
         if theirs > ours - 2:
             return False
+        if not state.has_room(receiver):
+            continue
         wanted = (mean - state.size[receiver]) / max(1.0, share - theirs)
         at = bisect_left(numbers, wanted, key=lambda n: sizes[n].size_bytes)
         for number in chain(numbers[at:], reversed(numbers[:at])):
@@ -272,7 +275,8 @@ def _even_bytes(state: Placement, tolerance: float, slack: int) -> None:
         changed = False
         for giver in sorted(state.staying, key=lambda b: (-state.size[b], b)):
             for _ in range(EXCHANGES_PER_BROKER_MAX):
-                receiver = min(state.staying, key=lambda b: (state.size[b], b))
+                roomy = filter(state.has_room, state.staying)
+                receiver = min(roomy, key=lambda b: (state.size[b], b), default=giver)
                 uneven = state.size[giver] > high or state.size[receiver] < low
                 if not uneven or state.size[giver] <= mean or not _exchange(state, giver, receiver):
                     break
@@ -288,7 +292,7 @@ def _exchange(state: Placement, giver: int, receiver: int) -> bool:
     small = sorted(
         (sizes[n].size_bytes, n) for n in state.holds[receiver] if n not in state.holds[giver]
     )
-    if not small:
+    if not small or not state.has_room(giver):
         return False
     # An exchange must not make a topic less even. Within one topic, it never does.
     spare = [entry for entry in small if state.keeps_topic_even(entry[1], receiver, giver)]

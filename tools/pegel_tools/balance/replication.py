@@ -18,7 +18,7 @@ def plan_replication(
     replica that stays is moved.
 
     Raises:
-        PlanError: too few brokers are live, or a partition has no leader.
+        PlanError: too few brokers are live or have room, or a partition has no leader.
     """
     state = Placement(brokers, partitions, set())
     for number, p in enumerate(partitions):
@@ -63,7 +63,8 @@ def _receiver(state: Placement, number: int, factor: int) -> int:
             f"{counted(factor, 'replica')} need {factor} brokers, but the cluster has only "
             f"{counted(len(state.staying), 'live broker')}: start more brokers first"
         )
-    return min(able, key=lambda b: (state.rack[b] in racks, state.count[b], state.size[b], b))
+    roomy = [b for b in able if state.has_room(b)] or [state.make_room(number)]
+    return min(roomy, key=lambda b: (state.rack[b] in racks, state.count[b], state.size[b], b))
 
 
 def _least_needed(state: Placement, number: int) -> int:
