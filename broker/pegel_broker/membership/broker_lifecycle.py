@@ -43,6 +43,7 @@ HEARTBEAT_LATE_AFTER = 0.600
 # If an operation on its disk has not returned for this long (broker.disk.timeout.ms), a
 # broker asks to be fenced, so that others become leaders: it cannot acknowledge anything, or can
 # serve only what is in memory. It keeps its session, and returns as soon as the disk responds.
+# It keeps its partitions if the other brokers' disks are slow too, as when all share one device.
 DISK_STALL_MAX = 10.0
 METADATA_WAIT_MS = 10_000
 METADATA_TIMEOUT = 15.0
@@ -106,6 +107,8 @@ class BrokerSession:
         self.disk_timeout = disk_timeout
         # When a heartbeat first found that the disk had used up half of that time.
         self._disk_doubted_at = float("inf")
+        self._disk_tried_at = float("-inf")
+        self._are_all_disks_slow = False  # according to the latest response
         self._applied_index = self.image.index
         # The latest fetched image, and the log end when this session started to fetch.
         self._fetched = self.image
@@ -283,6 +286,7 @@ class BrokerSession:
             may_wait=sent_at < self._may_wait_until,
             load=self._load_meter.read(),
             capacity=self._registration.capacity,
+            has_slow_disk=self._status.disk_stalled() >= self.disk_timeout / 4,
             replication=self._replication,
         )
         if self._awaits_successors and not request.may_wait:
@@ -326,6 +330,10 @@ class BrokerSession:
             # The call may have been repeated, so count from the first attempt to be safe.
             self._listener.on_lease(sent_at + response.lease_ms / 1000)
         self._listener.on_slow_brokers(response.slow_brokers)
+        self._are_all_disks_slow = response.are_all_disks_slow
+        if response.should_try_disk and now >= self._disk_tried_at + self.disk_timeout / 4:
+            self._disk_tried_at = now
+            self._listener.try_disk()
         resigned = self._listener.on_hand_over(response.hand_over)
         if resigned:
             if response.hand_over and self._listener.acknowledge is not None:
@@ -375,7 +383,7 @@ class BrokerSession:
     def _wants_fence(self) -> bool:
         """Whether to ask for fencing, so that this broker does not lead.
 
-        Either its disk hangs and others could lead, or it is fenced and the controller does not
+        Either its disk hangs and others are better off, or it is fenced and the controller does not
         know yet which replicas have failed.
 
         Once requested, the request is repeated until the broker learns that it is fenced, even if
@@ -388,6 +396,10 @@ class BrokerSession:
         self._disk_doubted_at = min(self._disk_doubted_at, now) if is_doubted else float("inf")
         # After a pause of this process, any disk operation in progress seems to have taken long.
         if stalled < self.disk_timeout or now - self._disk_doubted_at < self.disk_timeout / 4:
+            return False
+        if self._are_all_disks_slow and not self.fenced:
+            if self._log_limit.due("disks") is not None:
+                _log.warning("the disks of all brokers are slow: this broker keeps its partitions")
             return False
         own = self._registration.broker_id
         others = any(b.eligible for i, b in self.image.brokers.items() if i != own)

@@ -25,6 +25,7 @@ class SessionListener:
             that are waiting for one.
         acknowledge: waits briefly until earlier writes to these partitions are acknowledged.
         on_slow_brokers: called with the brokers that the controller has found slow.
+        try_disk: syncs a small file, so that a disk which hangs shows in ``disk_stalled``.
         on_cluster_time: called with the time that most nodes' clocks show.
         on_silence: called again and again while no controller responds.
         on_rival: called again and again while another process runs with this broker's id.
@@ -37,6 +38,7 @@ class SessionListener:
     on_hand_over: Callable[[tuple[HandOver, ...]], tuple[HandOver, ...]] = lambda _partitions: ()
     acknowledge: Callable[[tuple[HandOver, ...]], Awaitable[None]] | None = None
     on_slow_brokers: Callable[[tuple[SlowBroker, ...]], None] = lambda _slow: None
+    try_disk: Callable[[], None] = lambda: None
     on_cluster_time: Callable[[ClusterTime], None] = lambda _time: None
     on_silence: Callable[[], None] = lambda: None
     on_rival: Callable[[], None] = lambda: None

@@ -250,6 +250,7 @@ class BrokerPart:
                 on_lost=replicas.authority.resign,
                 on_hand_over=replicas.authority.hand_over,
                 on_slow_brokers=replicas.on_slow_brokers,
+                try_disk=logs.try_disks,
                 on_cluster_time=self._storage.clock.on_cluster_time,
                 acknowledge=partial(replicas.succession.acknowledge, timeout=HAND_OVER_TIMEOUT),
                 on_silence=self._on_silence,

@@ -1,7 +1,7 @@
 """Broker life cycle: register → fenced → unfenced → controlled shutdown → fenced."""
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
@@ -115,6 +115,7 @@ class BrokerControl:
         # in which case the controller can skip the search for slow brokers when it handles a
         # heartbeat.
         self._reporting_slow: set[int] = set()
+        self._slow_disks: set[int] = set()
         # This maps each of the other controllers to the feature levels that it supports, or to None
         # if that controller has not been heard from.
         self.controllers: dict[int, levels.SupportedFeatures | None] = {}
@@ -280,6 +281,10 @@ class BrokerControl:
             self._reporting_slow.add(broker_id)
         else:
             self._reporting_slow.discard(broker_id)
+        if request.has_slow_disk:
+            self._slow_disks.add(broker_id)
+        else:
+            self._slow_disks.discard(broker_id)
         session.load = request.load
         self._judge_slowness(now, proposed)
         caught_up = request.applied_index >= session.serve_from_index
@@ -319,9 +324,24 @@ class BrokerControl:
         # Grant no lease once the broker's fencing is proposed, because another broker may be about
         # to take over the fenced broker's partitions.
         lease_ms = 0 if fenced else int(self.options.lease * 1000)
-        return records, HeartbeatResponse(
+        response = HeartbeatResponse(
             0, "", caught_up, fenced, done, lease_ms, awaits_successors=awaits_successors
         )
+        return records, self._with_other_disks(proposed, broker_id, response)
+
+    def _with_other_disks(
+        self, proposed: ProposedState, broker_id: int, response: HeartbeatResponse
+    ) -> HeartbeatResponse:
+        """Say how the other brokers' disks are doing, because they may be the same device."""
+        if not any(map(proposed.eligible, self._slow_disks)):
+            return response
+        others = [
+            session.is_inherited or other in self._slow_disks
+            for other, session in self.sessions.items()
+            if other != broker_id and proposed.eligible(other)
+        ]
+        should_try = broker_id not in self._slow_disks
+        return replace(response, should_try_disk=should_try, are_all_disks_slow=all(others))
 
     def _shut_down(
         self, now: float, proposed: ProposedState, broker_id: int, shortfalls: Iterable[Shortfall]

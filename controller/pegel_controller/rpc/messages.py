@@ -120,6 +120,7 @@ class HeartbeatRequest(Wire):
     `shortfalls`: of its followers, if it asks to be fenced or to shut down. `may_wait`: its
     shutdown may be put off until each of its partitions has a complete successor.
     `capacity`: as in the registration; controllers of 0.8.0 read it here.
+    `has_slow_disk`: an operation has taken a quarter of `broker.disk.timeout.ms` so far.
     `replication`: the broker's own settings for the replicas and the minimum of topics; None from
     a broker of 0.8.0.
     """
@@ -145,6 +146,7 @@ class HeartbeatRequest(Wire):
     load: ProcessorLoad = NO_LOAD
     capacity: Capacity = UNBOUNDED
     replication: tuple[tuple[str, str], ...] | None = None
+    has_slow_disk: bool = False
 
 
 @immutable
@@ -158,6 +160,8 @@ class HeartbeatResponse(Wire):
     with this id has found that this broker's advertised address leads to that process.
     `slow_brokers`: the controller's verdict. `cluster_time`: None if too few are compared.
     `awaits_successors`: the shutdown was put off, because it could lose acknowledged records.
+    `should_try_disk`: another broker's disk is slow, so this broker has to find out about its own.
+    `are_all_disks_slow`: no other broker is known to be better off than this one.
     """
 
     error: int = 0
@@ -173,6 +177,8 @@ class HeartbeatResponse(Wire):
     slow_brokers: tuple[SlowBroker, ...] = ()
     cluster_time: ClusterTime | None = None
     awaits_successors: bool = False
+    should_try_disk: bool = False
+    are_all_disks_slow: bool = False
 
 
 @immutable

@@ -82,6 +82,25 @@ def test_a_follower_whose_sync_hangs_leaves_the_isr_only_if_the_others_are_bette
         told.until_healthy()
 
 
+@pytest.mark.parametrize("is_shared", [True, False])
+def test_brokers_keep_their_partitions_if_no_disk_is_better_off(is_shared) -> None:
+    """Only the leader has a reason to sync, so the others have to try their disks."""
+    with story(shape=Shape(write_caching=True)) as told:
+        told.write(b"before")
+        told.pass_time(10.0)
+        leader = told.leader
+        slow = list(told.cluster.nodes.values()) if is_shared else [told.cluster.nodes[leader]]
+        for machine in slow:
+            machine.disk.flush_seconds = 15.0
+        told.cluster.nodes[leader].node.broker.replicas.logs.try_disks()
+        told.pass_time(12.0)
+        assert _time_to_write(told, b"at once") < 1.0
+        assert (told.leader == leader) is is_shared
+        for machine in slow:
+            machine.disk.flush_seconds = 0.001
+        told.until_healthy()
+
+
 def test_a_follower_with_a_slow_disk_does_not_count_as_disconnected() -> None:
     with story(shape=Shape(lag_ms=LAG_MS, write_caching=True)) as told:
         told.write(b"before")

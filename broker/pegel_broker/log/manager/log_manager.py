@@ -15,6 +15,7 @@ from pegel.runtime.reserved_space import AUTOMATIC
 from pegel.runtime.steps import Steps
 from pegel_broker.log.checkpoint_files import (
     HIGH_WATERMARK_FILE,
+    HIGH_WATERMARK_FILE,
     META_PROPERTIES_FILE,
     PARTITION_METADATA_FILE,
     RECOVERY_POINT_FILE,
@@ -249,6 +250,12 @@ class LogManager:
         """Return the longest time for which a disk has not responded to an operation."""
         watched: list[LogDirectory | WatchedQueue] = [*self.directories, *self._other_queues]
         return max((each.stalled_seconds() for each in watched), default=0.0)
+
+    def try_disks(self) -> None:
+        """Write and sync a checkpoint, because only an operation can show that a disk hangs."""
+        for checkpoints in self._checkpoints:
+            checkpoints.mark(HIGH_WATERMARK_FILE)
+            checkpoints.write_checkpoints()
 
     @property
     def is_full(self) -> bool:
