@@ -15,7 +15,6 @@ from pegel.runtime.reserved_space import AUTOMATIC
 from pegel.runtime.steps import Steps
 from pegel_broker.log.checkpoint_files import (
     HIGH_WATERMARK_FILE,
-    HIGH_WATERMARK_FILE,
     META_PROPERTIES_FILE,
     PARTITION_METADATA_FILE,
     RECOVERY_POINT_FILE,
