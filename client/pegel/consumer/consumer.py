@@ -318,8 +318,8 @@ class Consumer(Generic[K, V]):
             chosen = self._progress.positions(processed=group.is_in_hook)
         else:
             chosen = next_offsets(offsets)
+        wait = self._lifecycle.timeout(timeout)
         if chosen:
-            wait = self._lifecycle.timeout(timeout)
             try:
                 await group.offsets.commit(chosen, wait, in_hook=group.is_in_hook)
             except CommitFailedError as error:

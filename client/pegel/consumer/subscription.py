@@ -126,7 +126,7 @@ class PartitionState:
         self.attempts = 0
 
     def request_reset(self, time: int, reset_from: int = UNKNOWN) -> None:
-        """Look up the offset for ``time``: milliseconds, or a constant of ``list_offsets``."""
+        """Look up the offset for ``time``, which is ``EARLIEST`` or ``LATEST``."""
         self.generation = self.fetch_generation = next(_generations)
         self.fetch_offset = self.position = UNKNOWN
         self.fetched_epoch = self.position_epoch = UNKNOWN

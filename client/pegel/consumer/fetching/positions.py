@@ -170,7 +170,7 @@ class Positions:
         if before == UNKNOWN:
             _log.debug("%s: reading from offset %d", tp, offset)
         elif offset > before and state.reset_time == EARLIEST:
-            warn_of_deleted(tp, before, offset)
+            _warn_of_deleted(tp, before, offset)
         elif state.reset_time != self._reset_time:  # the position was beyond the log's end
             state.request_reset(self._reset_time, before)
             return
@@ -217,13 +217,7 @@ class Positions:
         generations = {state.topic_partition: state.generation for state in states}
         if not times:
             return
-        # If no record is recent enough, reading starts at the end. The end is looked up first, or
-        # a record that arrives between the two requests would be skipped.
-        timed = {tp: LATEST for tp, time in times.items() if time >= 0}
-        ends, no_end = await self._ask_offsets(leader, timed) if timed else ({}, {})
         found, failed = await self._ask_offsets(leader, times)
-        found |= {tp: end for tp, end in ends.items() if tp in found and found[tp].offset < 0}
-        failed |= no_end
         started: list[str] = []
         for state in states:
             tp = state.topic_partition
@@ -320,7 +314,7 @@ class Positions:
         self._cluster.metadata.request_refresh()
 
 
-def warn_of_deleted(tp: TopicPartition, position: int, log_start: int) -> None:
+def _warn_of_deleted(tp: TopicPartition, position: int, log_start: int) -> None:
     _log.warning(
         "%s: offsets %d to %d were deleted before they were read, for example by retention; "
         "reading on from offset %d",

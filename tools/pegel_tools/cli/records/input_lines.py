@@ -7,13 +7,13 @@ import os
 import threading
 
 from pegel.producer.lines import ONE_PER_LINE, begins_indented_json
-from pegel.runtime.parsing.line_files import (
+from pegel.runtime.untrusted_text import Utf8Stream
+from pegel_tools.line_files import (
     binary_format_of,
     compression_of,
     is_end_mark,
     without_marks,
 )
-from pegel.runtime.untrusted_text import Utf8Stream
 
 # The encoding for data that is not text.
 BYTES = "bytes"
