@@ -132,7 +132,7 @@ from confluent_kafka import ShareConsumer
 
 def test_early(kafka):
     kafka.write("orders", b"1", b"2")
-    consumer = ShareConsumer(kafka.confluent_kafka("billing"))
+    consumer = ShareConsumer({"bootstrap.servers": kafka.bootstrap, "group.id": "billing"})
     consumer.subscribe(["orders"])
     while not consumer.poll(0.2):
         pass
