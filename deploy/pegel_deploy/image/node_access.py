@@ -33,15 +33,19 @@ _ITERATIONS, _SALT = 200_000, b"pegel node secret"
 def derived_secrets(
     node_logins: Collection[tuple[str, str]], users: Mapping[str, str]
 ) -> list[str]:
-    """One secret for each login of the nodes; without any, one that needs all users' passwords.
+    """One secret for each login of the nodes, and one that needs all users' passwords.
 
-    Two nodes accept each other if they have one secret in common.
+    Two nodes accept each other if they have one secret in common. So they may share their own
+    login, or each have a login of their own from a shared list of users. A list without the
+    nodes' login is left out, because its users could work out the secret among themselves.
     """
-    groups = [[login] for login in sorted(node_logins)] or [sorted(users.items())]
+    groups = [[login] for login in sorted(node_logins)]
+    if not node_logins or any(login in node_logins for login in users.items()):
+        groups.append(sorted(users.items()))
     texts = ["\0".join(part for login in group for part in login) for group in groups if group]
     return [
         hashlib.pbkdf2_hmac("sha256", text.encode(), _SALT, _ITERATIONS).hex()
-        for text in texts[:SECRETS_MAX]
+        for text in list(dict.fromkeys(texts))[:SECRETS_MAX]
     ]
 
 
@@ -59,24 +63,25 @@ def access_settings(
     found = {open_setting(listener): "" for listener in opened}
     if config.value_at_start(SECRET_FILE) or authenticates_nodes(config):
         return found
-    is_guarded = config.controllers_use_sasl or (
-        config.requires_login and not (opened and _anonymous_may_do_all(config))
-    )
     if known := shared():
         found[SECRET_FILE] = save(known)
-    if not is_guarded:
+    is_only_voter = ROLE_CONTROLLER in config.roles and set(config.controllers) == {config.node_id}
+    is_alone = is_only_voter and is_loopback(config.controllers[config.node_id][0])
+    # Even beside a listener that is open to all, the controller is closed, unless that would take
+    # a further variable: a dedicated controller, for one, often has no password.
+    can_close = is_alone or bool(known and ROLE_CONTROLLER in config.roles)
+    may_stay_open = bool(opened) and _anonymous_may_do_all(config) and not can_close
+    if not (config.controllers_use_sasl or (config.requires_login and not may_stay_open)):
         # A dedicated controller cannot see the brokers' listeners, so it requires its secret.
         is_optional = ROLE_BROKER in config.roles and (known or opened)
         if is_optional and SECRET_REQUIRED not in config.settings:
             found[SECRET_REQUIRED] = "false"
         return found
-    is_only_voter = ROLE_CONTROLLER in config.roles and set(config.controllers) == {config.node_id}
     is_exposed = exposed_controller(config) is not None and not admits_any_node_on_request(config)
     if known or not is_only_voter or not is_exposed:
         return found
-    address = config.controllers[config.node_id]
-    if is_loopback(address[0]):
-        return found | {"controller.listener": write_address(*address)}
+    if is_alone:
+        return found | {"controller.listener": write_address(*config.controllers[config.node_id])}
     return found | {SECRET_FILE: save([secrets.token_hex(32)])}
 
 
