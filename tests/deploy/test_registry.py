@@ -118,9 +118,29 @@ def test_the_variables_of_a_secured_container() -> None:
     assert found.ignored == ["SCHEMA_REGISTRY_DEBUG"]
 
 
+WITH_PASSWORD = {
+    "KAFKASTORE_SECURITY_PROTOCOL": "SASL_PLAINTEXT",
+    "KAFKASTORE_SASL_JAAS_CONFIG": 'PlainLoginModule required username="sr" password="secret";',
+}
+WITH_CERTIFICATE = {"KAFKASTORE_SECURITY_PROTOCOL": "SSL", "KAFKASTORE_SSL_KEYSTORE_LOCATION": "a"}
+
+
+@pytest.mark.parametrize("login", [WITH_PASSWORD, WITH_CERTIFICATE])
+def test_a_container_lends_its_login_to_strangers_on_request(login):
+    given = variables(**login, AUTHENTICATION_METHOD="none")
+    assert "--open" in translate(given, lambda path, _password: path).arguments
+
+
+def test_a_container_that_logs_in_asks_its_clients_to():
+    found = translate(variables(**WITH_PASSWORD), lambda path, _password: path)
+    assert "--open" not in found.arguments
+    assert "AUTHENTICATION_METHOD=NONE" in found.note
+
+
 @pytest.mark.parametrize(
     "values",
     [
+        WITH_CERTIFICATE,
         {"AUTHENTICATION_METHOD": "BASIC"},
         {"SSL_CLIENT_AUTHENTICATION": "REQUIRED"},
         {"LISTENERS": "https://0.0.0.0:8081"},

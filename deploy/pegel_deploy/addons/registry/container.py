@@ -31,6 +31,7 @@ _LISTENER = re.compile(r"(https?)://([^/]*:\d+)/?", re.IGNORECASE)
 _WAIT = 300
 # Testcontainers wait for this line of Confluent's log.
 _READY = "Server started, listening for requests..."
+_OPEN = f"to let everybody in, set {_PREFIX}AUTHENTICATION_METHOD=NONE"
 
 # Takes the path and the password of a key store or trust store, and returns the path of a PEM file.
 AsPem = Callable[[str, str], str]
@@ -38,11 +39,15 @@ AsPem = Callable[[str, str], str]
 
 @dataclass(slots=True)
 class Translated:
-    """For ``pegel registry``. ``environment`` has the password, which arguments would expose."""
+    """For ``pegel registry``. ``environment`` has the password, which arguments would expose.
+
+    ``note`` is for the log, if users of Confluent's image would expect something else.
+    """
 
     arguments: list[str] = field(default_factory=list)
     environment: dict[str, str] = field(default_factory=dict, repr=False)
     ignored: list[str] = field(default_factory=list)
+    note: str = ""
 
 
 class _Variables:
@@ -82,6 +87,7 @@ def translate(environment: Mapping[str, str], as_pem: AsPem) -> Translated:
     found.arguments += ["--compatibility", variables.take("AVRO_COMPATIBILITY_LEVEL", level)]
     _connect(protocol, variables, found)
     _listen(variables, found)
+    _authenticate(variables, found)
     variables.take("HOST_NAME")  # every such container has it, for forwarding to a leader
     for name, value in sorted(variables.left.items()):
         if not (row := treatment(name)).allows(value):
@@ -133,11 +139,15 @@ def _listen(variables: _Variables, found: Translated) -> None:
         if not certificate:
             raise ValueError(f"an https listener needs {_PREFIX}SSL_KEYSTORE_LOCATION")
         found.arguments += certificate
-    method = variables.take("AUTHENTICATION_METHOD", "NONE").upper()
-    if method not in ("NONE", "BASIC"):
+
+
+def _authenticate(variables: _Variables, found: Translated) -> None:
+    """Unlike Confluent's, a registry that logs in to the cluster is open only on request."""
+    has_password = "--user" in found.arguments
+    method = variables.take("AUTHENTICATION_METHOD").upper()
+    if method not in ("", "NONE", "BASIC"):
         raise ValueError(f"{_PREFIX}AUTHENTICATION_METHOD must be NONE or BASIC")
-    needs_password = method == "BASIC"
-    if needs_password and "--user" not in found.arguments:
+    if method == "BASIC" and not has_password:
         raise ValueError(
             f"{_PREFIX}AUTHENTICATION_METHOD: the registry's users are those of the cluster, so it "
             "has to connect with SASL"
@@ -150,8 +160,18 @@ def _listen(variables: _Variables, found: Translated) -> None:
         if not authority:
             raise ValueError(f"client certificates need {_PREFIX}SSL_TRUSTSTORE_LOCATION")
         found.arguments += authority
-    elif not needs_password:
+    elif method == "NONE":
         found.arguments.append("--open")
+    elif has_password and not method:
+        found.note = (
+            "the registry logs in to the cluster, so its clients have to log in too, with their "
+            f"cluster password; {_OPEN}"
+        )
+    elif "--tls-certificate" in found.arguments and not has_password:
+        raise ValueError(
+            "the registry logs in to the cluster with a certificate, so its clients need one too: "
+            f"set {_PREFIX}SSL_CLIENT_AUTHENTICATION=REQUIRED with an https listener; {_OPEN}"
+        )
 
 
 def _as_pem(path: str, password: str) -> str:
@@ -177,6 +197,8 @@ def main() -> None:
         sys.exit(f"pegel: {error}")
     for name in found.ignored:
         print(f"ignored: {name} ({treatment(name.removeprefix(_PREFIX)).why})", flush=True)
+    if found.note:
+        print(found.note, flush=True)
     waiting = ["--wait", str(_WAIT), "--announce", _READY]
     command = ["-m", "pegel", "registry", *found.arguments, *waiting]
     if os.getpid() == 1:  # the signal would be lost until the next program has a handler
