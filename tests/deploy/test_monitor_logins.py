@@ -1,14 +1,17 @@
 """``pegel monitor`` logs in to nodes that ask for it, with what the user already has."""
 
 import asyncio
+from contextlib import closing
 
 import pytest
+import yaml
 
 from dev.support.node import running_node
+from pegel.runtime.free_ports import Ports
 from pegel.runtime.parsing.addresses import write_address
 from pegel.testing import LocalCluster
-from pegel_deploy.monitor import command, configuration, discovery, logins
-from pegel_deploy.monitor.processes import MonitorError, status_of
+from pegel_deploy.monitor import command, configuration, discovery, logins, stack
+from pegel_deploy.monitor.processes import MonitorError, Processes, status_of
 
 
 async def test_the_users_login_is_sent_only_to_nodes_that_ask(monkeypatch):
@@ -37,3 +40,27 @@ def test_the_nodes_of_pegel_up_need_no_further_step(rights, way):
         assert way in configuration.prometheus_yml(targets)
         urls = [f"http://{node}/metrics" for node in targets.nodes]
         assert [status_of(url, targets.login.header) for url in urls] == [200, 200]
+
+
+@pytest.mark.process
+@pytest.mark.ci
+def test_the_exporter_lends_its_login_only_to_prometheus(tmp_path, monkeypatch):
+    scraped = []
+
+    def start_prometheus(_self, targets):
+        scraped.extend(yaml.safe_load(configuration.prometheus_yml(targets))["scrape_configs"])
+        return "", ""
+
+    monkeypatch.setattr(stack.programs, "find", lambda _name: None)
+    monkeypatch.setattr(stack.Stack, "_start_prometheus", start_prometheus)
+    processes = Processes(tmp_path, lambda: False)
+    with LocalCluster(1, sasl=True) as cluster, closing(Ports()) as free:
+        started = stack.Stack(processes, tmp_path, {"exporter": 0}, free)
+        try:
+            list(started.start(command._local_cluster(cluster.data_dir)))
+            (job,) = (each for each in scraped if each["job_name"] == "pegel-exporter")
+            url = f"http://{job['static_configs'][0]['targets'][0]}/metrics"
+            assert status_of(url) == 401
+            assert status_of(url, f"Bearer {job['authorization']['credentials']}") == 200
+        finally:
+            processes.stop()

@@ -76,6 +76,7 @@ def test_options_that_would_admit_everybody_are_rejected(tmp_path: Path) -> None
         (["--web-ca", AUTHORITY], "give --web-certificate"),
         (["--web-users", str(tmp_path / "users")], "line 1: not user:password"),
         (["--web-certificate", AUTHORITY], "there is no"),
+        (["--tls-certificate", ALICE, "--listen", "192.0.2.1:0"], "give it as --web-users"),
     ):
         done = subprocess.run([*COMMAND, *options], capture_output=True, text=True, check=False)
         assert done.returncode == 2

@@ -150,6 +150,7 @@ def test_the_exporter_gets_the_client_properties(tmp_path, monkeypatch):
         monkeypatch.setattr(command, name, Mock())
     assert run("-F", str(file), "--node", "127.0.0.1:2").exit_code == 0
     processes, cluster = Mock(), command._run.call_args.args[0]
+    processes.output_of.return_value = ""
     next(stack.Stack(processes, tmp_path, configuration.PORTS, Mock()).start(cluster))
     words = processes.start.call_args.args[1]
     assert "127.0.0.1:1" in words

@@ -58,6 +58,7 @@ class Targets:
         apps: programs that serve the metrics of Pegel's client.
         alertmanager: may also be a URL.
         login: for nodes that require authentication.
+        exporter_token: for an exporter that requires authentication.
         rules: the text of the user's own rule files, by name.
     """
 
@@ -67,6 +68,7 @@ class Targets:
     benches: Sequence[str] = (BENCH,)
     alertmanager: str | None = None
     login: PageLogin | None = None
+    exporter_token: str = field(default="", repr=False)
     rules: Mapping[str, str] = field(default_factory=dict)
 
 
@@ -110,6 +112,8 @@ def prometheus_yml(targets: Targets, *, discovers: bool = False) -> str:
         user = json.dumps(targets.login.user, ensure_ascii=False)
         lines.append(f"    basic_auth: {{username: {user}, password_file: {_PASSWORD_FILE}}}")
     lines += _job("pegel-exporter", targets.exporters)
+    if targets.exporter_token:
+        lines.append(f"    authorization: {{credentials: {json.dumps(targets.exporter_token)}}}")
     lines += _job("pegel-clients", targets.apps)
     lines += ["  # Up while `pegel bench` runs.", *_job("pegel-bench", targets.benches)]
     if targets.benches:

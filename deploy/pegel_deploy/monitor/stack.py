@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import socket
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -20,6 +21,8 @@ _WITHOUT_KEEP_FIRING = (
     "they may end during a restart or a failover, and fire again",
 )
 _TOO_OLD = "The rules need Prometheus 2.26 or newer, and 2.42 for all features; or use --compose"
+# An exporter that logs in to the cluster prints its address with a login for visitors.
+_EXPORTER_LOGIN = re.compile(r"serving http://(?P<user_info>\w+:(?P<token>[\w-]+)@)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,8 +101,10 @@ class Stack:
         configuration.write(self._folder, configuration.program_files(targets))
         if cluster.bootstrap is not None:
             exporter = self._start_exporter(cluster.bootstrap, cluster)
-            targets = replace(targets, exporters=[exporter])
-            yield "exporter", f"http://{exporter}/metrics"
+            login = _EXPORTER_LOGIN.search(self._processes.output_of("exporter"))
+            user_info, token = login.group("user_info", "token") if login else ("", "")
+            targets = replace(targets, exporters=[exporter], exporter_token=token)
+            yield "exporter", f"http://{user_info}{exporter}/metrics"
             if not self._processes.wait_for_page(f"http://{exporter}/healthz", attempts=15):
                 yield "", self._exporter_problem(cluster.bootstrap)
         if alertmanager := targets.alertmanager:
@@ -122,7 +127,7 @@ class Stack:
         command = module_command("pegel", "exporter", "-b", bootstrap, "--listen", address)
         if cluster.command_config:
             command += ["--command-config", cluster.command_config]
-        self._processes.start("exporter", command, f"http://{address}/metrics", cluster.access)
+        self._processes.start("exporter", command, f"http://{address}/", cluster.access)
         return address
 
     def _exporter_problem(self, bootstrap: str) -> str:

@@ -47,7 +47,7 @@ class Exporter:
             {"/healthz": self._health, "/": self._index},
             {"/metrics": self._metrics},
             authenticator=authenticator,
-            open_paths=("/healthz",),
+            open_paths=("/", "/healthz"),
         )
 
     async def start(self, host: str, port: int) -> tuple[str, int]:

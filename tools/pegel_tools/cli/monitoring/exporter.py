@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import random
 import re
+import secrets
 import sys
 from typing import TYPE_CHECKING
 
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 
     from pegel.metrics.authenticator import HttpAuthenticator
 
-from pegel.runtime.parsing.addresses import address_here, write_address
+from pegel.runtime.parsing.addresses import address_here, is_loopback, write_address
 from pegel_tools.cli.shared.login import login_credentials
 from pegel_tools.cli.shared.options import chosen_tls, cluster_options, fail, run
 from pegel_tools.cli.shared.output import echo
@@ -33,14 +34,30 @@ def _pattern(_context: click.Context, _option: click.Parameter, text: str) -> re
 
 
 _FILE = click.Path(exists=True, dir_okay=False)
+_VISITOR = "prometheus"
+
+
+def _new_login(host: str) -> str:
+    """Return ``user:password`` for the visitors of an exporter that was given no list of them.
+
+    Raises:
+        click.UsageError: other hosts can reach the page, so it needs a login that lasts.
+    """
+    if not is_loopback(host):
+        raise click.UsageError(
+            "the exporter logs in to the cluster, so its visitors have to log in too: write "
+            f"{_VISITOR}:TOKEN to a file, give it as --web-users, and let Prometheus send the token"
+        )
+    return f"{_VISITOR}:{secrets.token_urlsafe(24)}"
 
 
 def _guard(
-    users: str | None, certificate: str | None, authority: str | None
+    users: str | None, certificate: str | None, authority: str | None, own_login: str
 ) -> tuple[HttpAuthenticator | None, Callable[[], ssl.SSLContext] | None]:
-    """Authentication and TLS of the page; None if it is open to everybody and unencrypted."""
-    import secrets
+    """Authentication and TLS of the page; None if it is open to everybody and unencrypted.
 
+    ``own_login``, unless it is empty, is the only line of a list that stands in for ``users``.
+    """
     from pegel.metrics.authenticator import HttpAuthenticator
     from pegel.metrics.users_file import ListedUsers
     from pegel.runtime.clock import RealClock
@@ -54,6 +71,8 @@ def _guard(
         listed = ListedUsers(users, RealDisk().read_small, now, "password") if users else None
     except ValueError as error:
         raise click.UsageError(str(error)) from None
+    if own_login:
+        listed = ListedUsers("the printed login", lambda _: own_login.encode(), now, "password")
     if listed is None and authority is None:
         return None, contexts
     authenticator = HttpAuthenticator(
@@ -133,6 +152,9 @@ def exporter(
     seconds, the time until a group has caught up, and the progress of share groups. Works with
     Apache Kafka as well.
 
+    If the exporter logs in to the cluster, its visitors have to log in too. Without --web-users or
+    --web-ca, it then listens only on loopback, and prints a password that is new at each start.
+
     \b
     pegel exporter --bootstrap localhost:9092
     pegel exporter --topics 'orders.*' --groups 'billing' --interval 5
@@ -149,7 +171,9 @@ def exporter(
     credentials, tls = login_credentials(), chosen_tls()
     if web_ca and not web_certificate:
         raise click.UsageError("--web-ca needs HTTPS: give --web-certificate as well")
-    authenticator, contexts = _guard(web_users, web_certificate, web_ca)
+    logs_in = credentials is not None or (tls is not None and tls.certificate is not None)
+    own_login = _new_login(listen[0]) if logs_in and not (web_users or web_ca) else ""
+    authenticator, contexts = _guard(web_users, web_certificate, web_ca, own_login)
 
     async def work() -> None:
         from pegel.addons.queues.admin import ShareGroups
@@ -186,7 +210,8 @@ def exporter(
             except OSError as error:
                 fail(f"cannot listen on {write_address(*listen)}: {error.strerror or error}")
             protocol = "http" if contexts is None else "https"
-            where = f"{protocol}://{address_here(host, port)}/metrics"
+            user_info = f"{own_login}@" if own_login else ""
+            where = f"{protocol}://{user_info}{address_here(host, port)}/metrics"
             echo(f"serving {where} for {bootstrap}; Ctrl-C stops it")
             sys.stdout.flush()
             task = asyncio.ensure_future(served.run())
