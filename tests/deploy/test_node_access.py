@@ -5,10 +5,9 @@ import pytest
 from pegel.security.jaas import broker_logins
 from pegel_broker.config.logins import authenticates_nodes
 from pegel_broker.config.node_config import NodeConfigError
-from pegel_broker.node.configuration import checked_config
 from pegel_deploy.image import node_access
 from pegel_deploy.image.environment import prepare
-from pegel_deploy.image.start import _access
+from pegel_deploy.image.start import _access, _checked
 
 JAAS = 'PlainLoginModule required username="admin" password="one" user_admin="one" user_al="two";'
 BROKER = {
@@ -32,7 +31,7 @@ def start(tmp_path, monkeypatch):
         found, file = prepare(variables, None, str, lambda _: False), tmp_path / "secret"
         file.unlink(missing_ok=True)
         added = _access(found.settings, found.node_logins, found.users, file)
-        return checked_config(found.settings | added), file.exists() and file.read_text().split()
+        return _checked(found.settings | added), file.exists() and file.read_text().split()
 
     return start
 
@@ -73,7 +72,7 @@ def test_only_the_brokers_section_of_a_file_counts():
 
 
 def test_without_a_shared_password(start):
-    with pytest.raises(NodeConfigError, match=r"node\.secret\.file=FILE"):
+    with pytest.raises(NodeConfigError, match="\n  KAFKA_NODE_SECRET_FILE=FILE\n"):
         start(BROKER)
     assert not authenticates_nodes(start(BROKER | {"KAFKA_NODE_SECRET_REQUIRED": "false"})[0])
     assert authenticates_nodes(

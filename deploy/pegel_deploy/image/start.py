@@ -15,7 +15,7 @@ from pathlib import Path
 
 from pegel.runtime.log_events import set_up_logging
 from pegel.runtime.parsing.addresses import parse_address
-from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.network.authentication import USERS_FILE_KEY
 from pegel_broker.node.configuration import checked_config
@@ -25,7 +25,7 @@ from pegel_broker.node.run import run_node
 from pegel_deploy.files import SECRET, read, save
 from pegel_deploy.image import bitnami, storage, volumes
 from pegel_deploy.image.conventions import BITNAMI, ContainerError
-from pegel_deploy.image.environment import prepare
+from pegel_deploy.image.environment import prepare, variable_name
 from pegel_deploy.image.forming import Claim
 from pegel_deploy.image.membership import membership
 from pegel_deploy.image.node_access import access_settings, derived_secrets
@@ -49,6 +49,7 @@ _STARTED = """\
 [KafkaServer id={id}] started (kafka.server.KafkaServer)
 [KafkaRaftServer nodeId={id}] Kafka Server started
 The broker has been unfenced. Transitioning from RECOVERY to RUNNING."""
+_ADVISED_SETTING = re.compile(r"(?<=\n  )[a-z][\w.-]*(?==)")
 
 
 def run_container(environment: Mapping[str, str], mounted: str | None) -> int:
@@ -119,7 +120,7 @@ def _config_with_users(
     settings: dict[str, str], users: Mapping[str, str], file: Path
 ) -> NodeConfig:
     """Saves the users of a new cluster in ``file``, unless no listener asks for users."""
-    config = checked_config(settings)
+    config = _checked(settings)
     if not users:
         return config
     if not config.asks_for_users:
@@ -132,6 +133,18 @@ def _config_with_users(
             )
     save(file, "".join(f"{name}:{password}\n" for name, password in users.items()), SECRET)
     return checked_config(settings | {USERS_FILE_KEY: str(file)})
+
+
+def _checked(settings: Mapping[str, str]) -> NodeConfig:
+    """Like ``checked_config``, but the lines that it advises to add are variables."""
+    try:
+        return checked_config(settings)
+    except NodeConfigError as error:
+        problems = (
+            _ADVISED_SETTING.sub(lambda name: variable_name(name[0]), problem)
+            for problem in error.problems
+        )
+        raise NodeConfigError(*problems) from None
 
 
 class _ControllerAddress:
