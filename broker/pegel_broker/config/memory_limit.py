@@ -21,6 +21,7 @@ _DIVISORS = {
 # the peaks of a failover and of a start; dev/campaigns/small_site/full.py measures them.
 _NODE_BYTES = 64_000_000
 _REPLICA_BYTES = 16_000
+_SHARED_FILE = "nodes.cgroup"
 
 
 def memory_limit(root: Path = Path("/")) -> int | None:
@@ -32,13 +33,30 @@ def memory_limit(root: Path = Path("/")) -> int | None:
     return min(limits, default=None)
 
 
-def _limit_files(root: Path) -> Iterator[Path]:
+def note_shared_memory(cluster: Path) -> None:
+    """Let the nodes in the directory of `pegel up` know that they run in this process's cgroup."""
+    (cluster / _SHARED_FILE).write_bytes(_own_cgroups(Path("/")))
+
+
+def nodes_sharing_memory(data_dir: Path) -> int:
+    """Return the number of nodes that share their memory with this one, including itself."""
+    cluster = data_dir.absolute().parent
+    with suppress(OSError):  # The node does not belong to `pegel up`.
+        if (cluster / _SHARED_FILE).read_bytes() == _own_cgroups(Path("/")):
+            return max(1, len(list(cluster.glob("node-*"))))
+    return 1
+
+
+def _own_cgroups(root: Path) -> bytes:
     try:
-        lines = (root / "proc/self/cgroup").read_text(errors="surrogateescape").splitlines()
+        return (root / "proc/self/cgroup").read_bytes()
     except OSError:  # not Linux
-        return
+        return b""
+
+
+def _limit_files(root: Path) -> Iterator[Path]:
     mount = root / "sys/fs/cgroup"
-    for line in lines:
+    for line in os.fsdecode(_own_cgroups(root)).splitlines():
         _, controllers, path = line.split(":", 2)
         own = PurePosixPath(path.lstrip("/"))
         for group in (own, *own.parents):

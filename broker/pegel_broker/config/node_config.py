@@ -111,6 +111,8 @@ class NodeConfig:
     outranked: Mapping[str, str] = field(default_factory=dict, compare=False)
     # The memory that the node may use, if it is known.
     memory_bytes: int | None = None
+    # The number of nodes among which the cgroup's limit is divided.
+    memory_shared_by: int = 1
 
     def __post_init__(self) -> None:
         """Raises NodeConfigError."""

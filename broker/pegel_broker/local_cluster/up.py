@@ -206,6 +206,7 @@ def up(
     """
     from pegel.runtime.parsing import properties_file
     from pegel_broker.addons.page.registry_settings import registry_settings, with_registry
+    from pegel_broker.config.memory_limit import note_shared_memory
     from pegel_broker.config.node_config import NodeConfigError
     from pegel_broker.node.configuration import checked_config
     from pegel_broker.node.run import run_node  # noqa: F401 (imported once, before the forks)
@@ -280,6 +281,7 @@ def up(
             if node_id == min(layout.nodes):
                 _check_replicas(configs[node_id], layout)
                 _tell_dropped(before, found)
+        note_shared_memory(directory)
         if changes_access or layout.replicas:
             layout.replicas = 0
             layout.save(directory)

@@ -23,7 +23,12 @@ from pegel.runtime.log_events import Event, logs_to_file
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.plurals import counted
 from pegel.runtime.version import current_version
-from pegel_broker.config.memory_limit import budgets_within, memory_limit, usable_memory
+from pegel_broker.config.memory_limit import (
+    budgets_within,
+    memory_limit,
+    nodes_sharing_memory,
+    usable_memory,
+)
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.open_files import OpenFiles, largest_file
 from pegel_broker.monitoring.http.views import refusing_writes, why_not_in_sync, why_not_ready
@@ -44,8 +49,9 @@ PROGRESS_INTERVAL = 5.0
 
 def _within_memory_limit(config: NodeConfig) -> NodeConfig:
     """Note the node's memory, and lower the default budgets if the cgroup's limit is small."""
-    limit = memory_limit()
-    config = replace(config, memory_bytes=usable_memory(limit))
+    whole, nodes = memory_limit(), nodes_sharing_memory(Path(config.data_dir))
+    limit = None if whole is None else whole // nodes
+    config = replace(config, memory_bytes=usable_memory(whole) // nodes, memory_shared_by=nodes)
     lowered = {k: v for k, v in budgets_within(limit).items() if k not in config.settings}
     if not lowered:
         return config

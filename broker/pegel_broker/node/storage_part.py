@@ -38,6 +38,7 @@ class StoragePart:
             [directory.log_path],
             files=context.files,
             reserve=context.config.number_at_start("log.dir.reserved.bytes"),
+            memory_bytes=context.config.memory_bytes,
             on_directory_offline=self._on_directory_offline,
         )
 

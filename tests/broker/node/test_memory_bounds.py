@@ -15,7 +15,13 @@ from dev.campaigns.small_site import access, refusals
 from dev.support.node import free_port, running_node
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.config.memory_limit import budgets_within, memory_limit, usable_memory
+from pegel_broker.config.memory_limit import (
+    budgets_within,
+    memory_limit,
+    nodes_sharing_memory,
+    note_shared_memory,
+    usable_memory,
+)
 from pegel_broker.config.node_config import ListenerConfig, NodeConfig
 from pegel_broker.network.receiving import ReceivingMemory
 
@@ -105,6 +111,16 @@ def test_the_lowest_limit_counts(
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(f"{text}\n")
     assert memory_limit(tmp_path) == limit
+
+
+def test_the_nodes_of_a_local_cluster_share_their_memory_unless_they_have_a_cgroup(tmp_path):
+    for node in 1, 2, 3:
+        (tmp_path / f"node-{node}").mkdir()
+    assert nodes_sharing_memory(tmp_path / "node-1") == 1
+    note_shared_memory(tmp_path)
+    assert nodes_sharing_memory(tmp_path / "node-1") == 3
+    (tmp_path / "nodes.cgroup").write_text("0::/another")
+    assert nodes_sharing_memory(tmp_path / "node-1") == 1
 
 
 def test_only_a_small_limit_lowers_the_budgets() -> None:

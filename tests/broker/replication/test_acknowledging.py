@@ -87,8 +87,9 @@ async def test_acks_one_waits_for_no_sync_and_followers_fetch_on_while_they_sync
         leader.queues.release(*SYNC_QUEUES)
         await settle(leader.log)
         await turns()
-        assert leader.high_watermark == 1
+        early = leader.high_watermark
         follower.queues.release(*SYNC_QUEUES)
+        assert early == 1
         await until(lambda: leader.high_watermark == 4)
 
 

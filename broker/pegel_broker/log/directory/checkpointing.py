@@ -6,6 +6,7 @@ There is no timer while nothing has changed.
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import closing, suppress
 from functools import partial
@@ -40,6 +41,8 @@ from pegel_broker.log.directory.set_aside import SetAsideFolders
 from pegel_broker.log.phases import DirectoryEntries, FileContent, Phases, replace_file
 from pegel_broker.log.segments.segment import read_if_there, write_tail
 from pegel_broker.log.state import LogState
+
+_log = logging.getLogger("pegel.broker")
 
 # Kafka: replica.high.watermark.checkpoint.interval.ms.
 CHECKPOINT_INTERVAL = 5.0
@@ -109,8 +112,21 @@ class DirectoryCheckpoints:
         regular schedule, the save and the checkpoint after it would take about ten seconds. If the
         broker crashed again within that time, it would have to recover the same records once more.
         """
+        self.count_segments()
         if self.saves.save_urgent():
             self.directory.run("background", lambda: None, lambda _: self.write_checkpoints())
+
+    def count_segments(self) -> None:
+        """Tell the directory's budget how many closed segments the logs have now."""
+        budget = self.directory.segment_budget
+        budget.closed = sum([len(log.segments.all) - 1 for log in self.logs.values()])
+        if budget.has_too_many_segments:
+            _log.warning(
+                "%s has %d segments, which is all that the memory holds: new ones grow to 64 MiB, "
+                "so retention may come later; raise segment.bytes or segment.ms, or add memory",
+                self.directory.path,
+                budget.closed,
+            )
 
     # --- checkpoint files ---
 

@@ -56,6 +56,7 @@ class LogManager:
         *,
         files: OpenFiles = UNLIMITED_FILES,
         reserve: int = AUTOMATIC,
+        memory_bytes: int | None = None,
         on_directory_offline: Callable[[str, str], None] | None = None,
     ) -> None:
         """Set up the manager. ``start`` then loads the logs.
@@ -66,6 +67,7 @@ class LogManager:
         Args:
             files: how many files may be open.
             reserve: disk space in bytes that clients' records are not allowed to use.
+            memory_bytes: the node's memory, which bounds the number of small segments.
         """
         assert directories, "a broker needs a log directory"
         self.config = LogConfig.from_values() if config is None else config
@@ -73,6 +75,7 @@ class LogManager:
         self._world = world
         self._files = files
         self._reserve = reserve
+        self._memory_bytes = memory_bytes
         self._paths = list(dict.fromkeys(path.rstrip("/") or "/" for path in directories))
         self._progress = {path: LoadProgress() for path in self._paths}
         self._opened: list[open_directory.OpenedDirectory] = []
@@ -195,7 +198,12 @@ class LogManager:
 
     def _directory(self, path: str) -> LogDirectory:
         return LogDirectory(
-            self._world, path, self._on_directory_offline, files=self._files, reserve=self._reserve
+            self._world,
+            path,
+            self._on_directory_offline,
+            files=self._files,
+            reserve=self._reserve,
+            memory_bytes=self._memory_bytes,
         )
 
     def _adopt(self, checkpoints: DirectoryCheckpoints, found: open_directory.FoundLog) -> None:
@@ -441,6 +449,8 @@ class LogManager:
             if self.get(log.topic, log.partition) is log:  # or it was deleted between two steps
                 removed += log.retention(now_ms, jumps, leads=leads(log))
             yield 4
+        for checkpoints in self._checkpoints:
+            checkpoints.count_segments()
         return removed
 
     def _on_directory_offline(self, directory: LogDirectory, reason: str) -> None:

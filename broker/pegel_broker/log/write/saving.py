@@ -141,6 +141,7 @@ class LogSaver:
         "_state",
         "_syncer",
         "_tail_bytes",
+        "_unqueued",
         "_unsynced",
         "_writing",
         "unsaved_bytes",
@@ -165,6 +166,7 @@ class LogSaver:
         self.unwritten: list[SavePoint] = []
         # The save points that wait for their sync, each with the calls that have to follow it.
         self._unsynced: list[tuple[SavePoint, list[Callable[[], None]]]] = []
+        self._unqueued = 0  # the saves that have not reached the background queue
         self.unsaved_bytes = 0
 
     # --- when ---
@@ -215,6 +217,8 @@ class LogSaver:
         if state.truncation is not None or state.offline is not None or state.deleted:
             return
         self.unwritten.append(SavePoint.of(state, closes=closes, tail_bytes=self._tail_bytes))
+        self._checkpoints.directory.segment_budget.saves += 1
+        self._unqueued += 1
         state.tail_cost = self._tail_bytes = 0
         self.consider()
         # Begin the save right away if all its batches are written already.
@@ -241,6 +245,7 @@ class LogSaver:
         state, directory = self._state, self._checkpoints.directory
         while self._unsynced and self._is_synced(self._unsynced[0][0]):
             point, calls = self._unsynced.pop(0)
+            self._unqueued -= 1
             # Write the leader epochs before the save, because recovery rebuilds only the epochs
             # that begin after the last save.
             self._checkpoints.write_epochs(state)
@@ -282,6 +287,7 @@ class LogSaver:
     def _saved(self, point: SavePoint, packed: FrozenProducers | None) -> None:
         state = self._state
         self._count_unsaved(-point.tail_bytes)
+        self._checkpoints.directory.segment_budget.saves -= 1
         if packed is None or state.deleted:
             return
         state.producers.store.adopt(packed)
@@ -344,5 +350,6 @@ class LogSaver:
     def release(self) -> None:
         """Withdraw any request for a save, because the log is deleted or has failed."""
         self._checkpoints.saves.forget(self)
-        unsynced, self._unsynced = self._unsynced, []
+        self._checkpoints.directory.segment_budget.saves -= self._unqueued
+        unsynced, self._unsynced, self._unqueued = self._unsynced, [], 0
         self._count_unsaved(-sum(point.tail_bytes for point, _calls in unsynced))

@@ -104,7 +104,9 @@ loop_busy = BROKER.counter(
     "CPU time of the event loop's thread; 1 per second means fully busy.",
 )
 memory_limit = BROKER.gauge(
-    "memory_limit_bytes", "The memory limit of the node's cgroup; absent if there is none."
+    "memory_limit_bytes",
+    "The memory limit of the node's cgroup, or with `pegel up` the node's share of that limit; "
+    "absent if there is none.",
 )
 series_dropped = BROKER.gauge(
     "metrics_series_dropped",
