@@ -11,7 +11,6 @@ from pegel_bench.report.conditions import conditions
 from pegel_bench.report.figures import COLUMNS, HEADLINE, Figure, figure_of
 from pegel_bench.results.result import (
     RATE_STEPS,
-    TWIN_SUFFIX,
     Report,
     Row,
     figure_summary,
@@ -19,6 +18,7 @@ from pegel_bench.results.result import (
     ratio,
     summarize,
 )
+from pegel_bench.systems.targets import TWIN_SUFFIX
 from pegel_tools.cli.shared.tables import show_table
 
 

@@ -17,8 +17,6 @@ from pegel_bench.results.notes import merged
 
 # The workloads of --find-rate: its result for each mode, and the steps that led there.
 HIGHEST_RATE, RATE_STEPS = "highest-rate", "rate-steps"
-# Ends the name of a target that is the first one again, but without syncs.
-TWIN_SUFFIX = "-no-sync"
 
 
 @dataclass(slots=True, kw_only=True)

@@ -21,7 +21,6 @@ from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.encryption import authority, encrypt_all
 from pegel_bench.probes.interpreter import is_optimized
-from pegel_bench.results.result import TWIN_SUFFIX
 from pegel_bench.systems.delay import delayed_cluster, delayed_network
 from pegel_bench.systems.kafka import VERSION as KAFKA_VERSION
 from pegel_bench.systems.kafka import KafkaCluster
@@ -34,6 +33,8 @@ DEFAULT_TIMEOUT = 10.0
 # Changes get at least this long, because the load may have left the brokers busy.
 ADMIN_TIMEOUT = 30.0
 NO_SYNC = {"write.caching": "true"}  # both a topic's config and a broker's setting
+# Ends the name of a target that is the first one again, but without syncs.
+TWIN_SUFFIX = "-no-sync"
 
 
 @dataclass(slots=True)
