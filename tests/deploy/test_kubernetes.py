@@ -195,6 +195,7 @@ def test_a_folder_of_the_last_release_keeps_its_options(tmp_path: Path) -> None:
     chosen = f"--image={IMAGE} --namespace=logs --nodes=5 --storage=1Ti --output={output}"
     deploy_of("0.2.0.dev2", tmp_path, "kubernetes", *chosen.split())
     before = properties_file.parse((output / "server.properties").read_text())
+    del before["default.replication.factor"], before["min.insync.replicas"]  # now the defaults
     assert "now run" in _again(output)
     assert (
         before.items() <= properties_file.parse((output / "server.properties").read_text()).items()

@@ -125,18 +125,12 @@ def test_a_mistake_is_rejected_before_anything_is_written(
 @pytest.mark.ci
 def test_a_change_in_the_generated_part_is_not_undone_silently(output: Path) -> None:
     file = output / OF_H1
-    file.write_text(file.read_text().replace("factor=3", "factor=2"))
+    file.write_text(file.read_text().replace("basic,bearer", "basic"))
     assert "move your change to cluster.properties" in _refusal(output)
     file.write_text("log.retention.hours=-1\n" + file.read_text().partition("\n")[2])
     assert "has log.retention.hours above" in _refusal(output)
     file.write_text(file.read_text().partition("\n")[2])
     _plan(output)
-
-
-@pytest.mark.ci
-def test_a_setting_that_only_a_new_cluster_reads_is_pointed_out(output: Path) -> None:
-    _add(output / SHARED, "min.insync.replicas=3\n")
-    assert "pegel cluster configs --set min.insync.replicas=3" in _plan(output)
 
 
 @pytest.mark.ci

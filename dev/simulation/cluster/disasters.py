@@ -83,6 +83,8 @@ def _only_controller_is_restored(site: DisasterSite) -> None:
     """From a copy whose metadata still has broker 2 in the ISR. It leads without some records."""
     site.configure_founder(others_vote=False)
     site.start({0: [2, 3, 4]})
+    # Broker 2 has to accept writes by itself.
+    site.do(site.client.admin.alter_config("topic", TOPIC, {"min.insync.replicas": 1}))
     controller = site.nodes[1]
     copy = controller.copy_disk()
     site.switch_off(2)

@@ -390,7 +390,7 @@ ANYWHERE = ("--data-dir", "{}", "--base-port", "0")
     [
         (["up", "--brokers", "2", *ANYWHERE, "--set", "no.such.key=1"], "no.such.key"),
         (["up", *ANYWHERE, "--set", "num.partitions=many"], "num.partitions"),
-        (["up", *ANYWHERE, "--set", "nonsense"], "key=value"),
+        (["up", *ANYWHERE, "--set", "nonsense"], "KEY=VALUE"),
         (["up", "--data-dir", "{}", "--brokers", "0"], "--brokers"),
         (["up", "--data-dir", "{}", "--base-port", "65535"], "--base-port"),
         (["server", "--node-id", "1", "--data-dir", "{}"], "--controllers"),
@@ -728,13 +728,10 @@ def test_a_topic_without_settings_survives_its_leader(tmp_path: Path) -> None:
             client.send("sales", b"20 euros")
             (partition,) = client.admin.describe_topic("sales").partitions
             assert len(partition.replicas) == 3
-        document, page = json.loads((tmp_path / "cluster.json").read_text()), cluster.page
-    # An earlier release wrote no default, so this value was set by the user.
-    del document["replicas"]
-    (tmp_path / "cluster.json").write_text(json.dumps(document))
+        page = cluster.page
+    # This release writes no default, so this value was set by the user.
     properties = tmp_path / "node-1" / "server.properties"
-    text = properties.read_text().replace("replication.factor=3", "replication.factor=2")
-    properties.write_text(text)
+    properties.write_text(f"{properties.read_text()}default.replication.factor=2\n")
     settings = {"min.insync.replicas": "2"}
     with (
         LocalCluster(brokers=3, data_dir=tmp_path, settings=settings) as again,
