@@ -322,6 +322,14 @@ Settings that need no restart:
     brokers run. Kafka has to be restarted for that.
   where: {}
 
+Topics get three replicas and a minimum of two:
+  group: otherwise
+  text: >-
+    That is [the default](../guides/topics.md#durability-acks-and-mininsyncreplicas) once the cluster has three
+    brokers, and topics that were created earlier get the missing replicas. Kafka's defaults are one and one.
+  where:
+    "replicas/Deaths/of a broker that is unregistered while it lives": ["DescribeTopicPartitions: *.$b.*"]
+
 Replicas of a lost broker are replaced:
   group: otherwise
   text: >-
