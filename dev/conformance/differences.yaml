@@ -327,8 +327,7 @@ Topics get three replicas and a minimum of two:
   text: >-
     That is [the default](../guides/topics.md#durability-acks-and-mininsyncreplicas) once the cluster has three
     brokers, and topics that were created earlier get the missing replicas. Kafka's defaults are one and one.
-  where:
-    "replicas/Deaths/of a broker that is unregistered while it lives": ["DescribeTopicPartitions: *.$b.*"]
+  where: {}
 
 Replicas of a lost broker are replaced:
   group: otherwise

@@ -93,7 +93,7 @@ def _separator(context: click.Context, _option: click.Parameter, long: str | Non
     """Take the value of -K too, unless it looks like a key."""
     if long is not None:
         return long
-    text: str | None = side_value(context, "short_separator")
+    text: str | None = side_value(context, "checked_separator")
     if text is not None and any(map(str.isalnum, text.replace("\\t", ""))):
         raise click.UsageError(
             f"-K would cut each line at {text!r}: to give the records this key, use --key; to cut "
@@ -123,7 +123,7 @@ def _print_offsets(records: OffsetRange, as_json: bool) -> None:
 )
 @side_option(
     "-K",
-    "short_separator",
+    "checked_separator",
     metavar="S",
     help="Short for --key-separator, if S has no letters or digits.",
 )
