@@ -35,7 +35,7 @@ def new_authority(name: str) -> tuple[str, str]:
     from cryptography.hazmat.primitives.asymmetric import ec
 
     key = ec.generate_private_key(ec.SECP256R1())
-    return _text(_sign(name[:64], key, None, key, AUTHORITY_LIFE, [])), _key_text(key)
+    return _text(_sign(name, key, None, key, AUTHORITY_LIFE, [])), _key_text(key)
 
 
 def new_certificate(authority: str, key: str, subject: str, hosts: Iterable[str]) -> str:
@@ -108,7 +108,8 @@ def _sign(
     from cryptography.hazmat.primitives.hashes import SHA256
     from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-    own = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, subject)])
+    short = subject.encode(errors="replace")[:64].decode(errors="ignore")  # the limit is in bytes
+    own = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, short)])
     now = datetime.now(UTC)
     builder = (
         x509.CertificateBuilder()

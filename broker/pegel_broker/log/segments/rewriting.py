@@ -47,7 +47,7 @@ from pegel_broker.log.segments.segment import (
 CHUNK_BYTES = 512 * 1024
 # While a file system writes back or frees one file, syncs of other files have to wait. For a whole
 # segment, that wait takes seconds. So at most this many bytes are written back or freed at a time.
-BURST_BYTES = 16 * 1024 * 1024
+BURST_BYTES = 4 * 1024 * 1024
 
 
 class SegmentReader:

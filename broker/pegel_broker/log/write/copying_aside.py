@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from contextlib import closing
 
 from pegel.runtime.disk import Disk
-from pegel.runtime.disk_progress import expect_sync, note_progress
 from pegel_broker.log.checkpoint_files import (
     PARTITION_METADATA_FILE,
     segment_name,
@@ -50,6 +49,4 @@ def _copy_from(disk: Disk, segment: Segment, offset: int, path: str) -> None:
         copy.truncate(0)
         for position in range(start, size, CHUNK_BYTES):
             copy.append([source.read(position, min(CHUNK_BYTES, size - position))])
-            note_progress()
-        expect_sync(size - start)
-        copy.sync()
+            copy.sync()  # One sync at the end would hold up the other syncs of the device.
