@@ -108,6 +108,14 @@ Tiered storage:
   where:
     "*": ["*.remote.*", "*.local.retention.*"]
 
+acks=all waits for the disks:
+  group: otherwise
+  text: >-
+    Replicas sync a record before they confirm it, and consumers see it only then. The config `write.caching=true`,
+    which Kafka does not have, gives Kafka's behaviour.
+  where:
+    "topics/*": ["CreateTopics: *.write.caching (only here)"]
+
 A share group's topic is created again:
   group: otherwise
   text: >-

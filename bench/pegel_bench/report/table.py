@@ -73,9 +73,8 @@ def checked(group: Sequence[Row]) -> str:
 
 def _pairs(names: list[str]) -> list[tuple[str, str]]:
     """Pair the first target with each other one, but its twin without syncs with Kafka."""
-    first, *others = names
-    twin = first + TWIN_SUFFIX
-    return [(twin, "kafka") if n == twin and "kafka" in names else (first, n) for n in others]
+    twin = names[0] + TWIN_SUFFIX if len(names) > 1 and "kafka" in names else None
+    return [(name, "kafka") if name == twin else (names[0], name) for name in names[1:]]
 
 
 def ratio_rows(

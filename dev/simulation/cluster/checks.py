@@ -379,11 +379,11 @@ class Checker:
         self, n: int, replica: LocalReplica, state: PartitionState, committed: int
     ) -> None:
         """Every eligible leader has everything that was acknowledged, in its files."""
-        if replica.log.stored_offset < committed:
+        confirmed = max(replica.log.stored_offset, replica.log.state.cached_offset)
+        if confirmed < committed:
             self.cluster.fail(
                 f"node {n} may lead {replica.core.topic}-{replica.core.partition} "
-                f"(ISR {state.isr}, ELR {state.elr}) and holds up to {replica.log.stored_offset} "
-                f"of {committed}"
+                f"(ISR {state.isr}, ELR {state.elr}) and holds up to {confirmed} of {committed}"
             )
 
     def _same_content(

@@ -40,8 +40,9 @@ def _fail_on(call: str, suffix: str = ".log"):  # type: ignore[no-untyped-def]
     return fault
 
 
-@pytest.mark.parametrize(("file", "size"), [("journal.a", 10), (".log", 300_000)])
-async def test_after_a_failed_sync_the_log_directory_is_offline(file: str, size: int) -> None:
+@pytest.mark.parametrize("file", ["journal.a", ".log"])
+async def test_after_a_failed_sync_the_log_directory_is_offline(file: str) -> None:
+    size = 300_000 if file == ".log" else 10
     harness = Harness()
     manager = await harness.manager()
     gone: list[str] = []

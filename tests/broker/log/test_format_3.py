@@ -23,6 +23,10 @@ def show(log):
     print(log.offline, log.log_end_offset, log.producers.describe(), state.aborted.hex(),
           log.epochs.entries(), log.segments[-1].max_timestamp, flush=True)
 
+# Without a journal, as with large batches: the earlier release refuses a directory that has one.
+if syncing := sys.modules.get("pegel_broker.log.write.syncing"):
+    syncing.ENTRY_BATCH_BYTES_MAX = 0
+
 async def main(path, first):
     manager = LogManager(real_world(), [path])
     await manager.start("cluster", 1)

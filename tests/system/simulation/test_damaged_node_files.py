@@ -37,6 +37,7 @@ FILES = {
     "log-id": ("log/metadata-log-id", 0),
     "incarnations": ("log/incarnations.json", 0),
     "copy-check": ("log/copy-check", 0),
+    "synced-logs": ("log/synced-logs", 0),
     "controllers": ("controllers.json", 0),
     "configured-controllers": ("configured-controllers.json", 0),
     "removed-brokers": ("brokers.json", 0),
