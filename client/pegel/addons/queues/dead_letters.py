@@ -9,7 +9,7 @@ from typing import Protocol
 from pegel.addons.queues.job import Headers, Job
 from pegel.admin.admin import Admin
 from pegel.config import MAX_BATCH_BYTES
-from pegel.errors import PegelError, TopicNotFoundError
+from pegel.errors import AuthorizationError, PegelError, TopicNotFoundError
 from pegel.protocol import dead_letters as names
 from pegel.types import RecordMetadata
 
@@ -113,6 +113,8 @@ class DeadLetters:
     async def _create_topic(self) -> None:
         try:  # first, because the worker may lack the right to create a topic that exists
             await self._admin.describe_topic(self.topic)
+        except AuthorizationError:
+            pass  # the send fails too, and names the right that the worker needs
         except TopicNotFoundError:
             await self._admin.create_topic(
                 self.topic, partitions=1, config=_OWN_TOPIC_SETTINGS, exist_ok=True

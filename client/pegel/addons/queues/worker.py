@@ -295,17 +295,19 @@ class Worker:
         # The handler gets a copy: it may change the job, and may run on after its timeout.
         job = replace(work.held.job, deliveries=work.held.job.deliveries + work.failures)
         failed_sends = self._supply.failed_sends
-        failure = await self._caller.attempt(job)
-        if failure is None and (error := await self._supply.wait_for_output(failed_sends)):
-            failure = Failure(describe_failed_send(error), error)
+        failure = await self._caller.attempt(job) or await self._check_output(failed_sends)
         if failure is not None and failure.overdue is not None:
-            self._watch_overdue(work, failure.overdue)
+            self._watch_overdue(work, failure.overdue, failed_sends)
         if self._is_aborted:  # the function may have caught its cancellation, and returned
             return
         if failure is None:
             self._accept(work)
         else:
             self._on_failure(work, failure)
+
+    async def _check_output(self, failed_sends: int) -> Failure | None:
+        error = await self._supply.wait_for_output(failed_sends)
+        return None if error is None else Failure(describe_failed_send(error), error)
 
     async def _begin(self, work: _Work) -> bool:
         """Tell the brokers that the job runs; False if it is lost, and has not come again."""
@@ -362,7 +364,14 @@ class Worker:
 
     # -- calls that run on after their timeouts
 
-    def _watch_overdue(self, work: _Work, call: asyncio.Task[Failure | None]) -> None:
+    def _watch_overdue(
+        self, work: _Work, overdue: asyncio.Task[Failure | None], failed_sends: int
+    ) -> None:
+        async def with_output() -> Failure | None:
+            return await overdue or await self._check_output(failed_sends)
+
+        call = asyncio.create_task(with_output(), name="wait for an overdue job")
+        call.add_done_callback(lambda _: overdue.cancel())  # even if ``call`` has not begun
         self._ledger.on_overdue(work)
         self._overdue.add(call)
         call.add_done_callback(partial(self._on_overdue_ended, work, work.held.job.origin))

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import threading
+import time
 from contextlib import suppress
 from random import Random
 
@@ -13,6 +15,7 @@ from pegel.addons.queues.dead_letters import default_topic
 from pegel.admin.admin import Admin
 from pegel.errors import broker_error
 from pegel.protocol.errors import ErrorCode
+from pegel.testing import LocalCluster
 from tests.client.consumer.simulated import read, simulated
 
 
@@ -85,3 +88,30 @@ async def test_a_job_whose_letter_is_refused_stays_in_the_queue(site):
     with suppress(pegel.RecordTooLargeError):
         async with site.client.queue("orders", group="workers") as queue:
             assert (await anext(queue)).value == value
+
+
+@pytest.mark.process
+def test_a_job_that_finishes_late_is_not_done_if_its_record_is_refused(caplog):
+    stop, attempts = threading.Event(), []
+
+    def late(job):
+        attempts.append(job.deliveries)
+        if len(attempts) > 1:
+            stop.set()
+            return
+        while "tried again" not in caplog.text:
+            time.sleep(0.01)
+        producer.send_soon("receipts", Random(1).randbytes(5000))
+
+    with LocalCluster(1) as cluster, pegel.Client(cluster.bootstrap) as client:
+        client.create_topic("receipts", config={"max.message.bytes": 1000})
+        client.create_topic("orders", partitions=1)
+        client.send("orders", b"job")
+        producer = client.producer()
+        give_up = threading.Timer(20.0, stop.set)
+        give_up.start()
+        client.work("orders", late, group="workers", timeout=0.2, backoff=(2, 2), stop=stop)
+        give_up.cancel()
+        with pytest.raises(pegel.RecordTooLargeError):
+            producer.close()
+    assert len(attempts) > 1
