@@ -276,7 +276,7 @@ async def test_a_setting_with_a_time_unit() -> None:
         code, _, err = await pegel(cluster, "topics", "alter", "t", "--config", "retention.ms=2d")
         assert code == 2
         assert "retention.ms takes a plain whole number: write retention.ms=172800000" in err
-        for value, told in (("604800", True), ("604800000", False)):
+        for value, told in (("604800ms", True), ("604800000", False)):
             create = ("topics", "create", f"t{value}", "--set", f"retention.ms={value}")
             code, _, err = await pegel(cluster, *create)
             assert (code, "deletes records after 10 m 4 s" in err) == (0, told)
@@ -339,8 +339,11 @@ def test_a_rejected_password_from_the_environment_is_mentioned(tmp_path: Path) -
         (gzip.compress(b"a,1\n", mtime=0), "unpack it first"),
         (b'"Smith, J",1\n', "quotes"),
         (b"sep=,\na,1\n", "sep="),
+        (b'a,"two\nlines"\n', "quotes"),
+        ("a,1\n".encode("utf-16-le"), "--encoding utf-16-le"),
+        (b"a,b.log".ljust(257, b"\0") + b"ustar\0a,1\n", "unpack"),
     ],
-    ids=["old Mac", "gzip", "quotes", "sep"],
+    ids=["old Mac", "gzip", "quotes", "sep", "cell of two lines", "UTF-16", "tar"],
 )
 async def test_input_whose_lines_are_no_records_is_refused(stdin, advice) -> None:
     async with fake_cluster() as cluster:
@@ -348,6 +351,17 @@ async def test_input_whose_lines_are_no_records_is_refused(stdin, advice) -> Non
         code, _, err = await pegel(cluster, "produce", "t", "-K,", stdin=stdin)
         assert (code, advice in err, log.values()) == (1, True, [])
         assert (await pegel(cluster, "produce", "t", "--encoding", "bytes", stdin=stdin))[0] == 0
+
+
+@pytest.mark.process
+async def test_the_empty_rows_and_the_quotes_of_a_spreadsheet_are_not_written() -> None:
+    async with fake_cluster() as cluster:
+        log = cluster.add_topic("t").partitions[0]
+        assert (await pegel(cluster, "produce", "t", "-K;", stdin=b"a;1\n;\n;;\nb;\n"))[0] == 0
+        rows = b'c\t"JSON \\"\\""\nd\t""\ne\t"{""n"": 1}"\n'
+        code, _, err = await pegel(cluster, "produce", "t", "-K\t", stdin=rows)
+        assert (code, "line 3 has the quotes" in err) == (1, True)
+        assert log.values() == [b"1", b"", b'"JSON \\"\\""', b'""']
 
 
 @pytest.mark.process

@@ -46,3 +46,9 @@ def short_retention(key: str, value: str) -> float | None:
         return None
     milliseconds = int(value[:20])
     return milliseconds / 1000 if milliseconds < _SHORT_RETENTION_MS else None
+
+
+def is_retention_in_seconds(key: str, value: str) -> bool:
+    """Whether a short retention time is whole hours in seconds, and no round number otherwise."""
+    is_short = short_retention(key, value) is not None and len(value) < 20
+    return is_short and int(value) % 3600 == 0 and int(value) % 10_000 != 0

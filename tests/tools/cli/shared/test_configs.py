@@ -33,6 +33,8 @@ async def test_settings_of_groups_and_brokers_are_changed_and_shown() -> None:
 
         every = ("cluster", "configs")
         code, _, err = await command(system, *every, "--set", "log.retention.ms=604800")
+        assert (code, "write log.retention.ms=604800000" in err) == (2, True)
+        code, _, err = await command(system, *every, "--set", "log.retention.ms=604800ms")
         assert (code, "deletes records after 10 m 4 s" in err) == (0, True)
         code, out, _ = await command(system, *every, "--set", "log.retention.ms=86400000")
         assert (code, "log.retention.ms" in out) == (0, True)

@@ -138,6 +138,11 @@ def _refuse_binary(start: bytes) -> None:
 
 def _refuse_other_lines(first: list[bytes]) -> None:
     """Raise PegelError if the first lines of a text show that a line is not a record."""
+    if b"\0" in first[0]:
+        raise _refusal(
+            "the first line has zero bytes, so the input is not text in UTF-8: unpack an archive "
+            "first, or give the encoding, such as --encoding utf-16-le"
+        )
     if begins_indented_json(next((line for line in first if line.strip()), b"")):
         raise _refusal(f"the input is indented JSON, whose lines are no records: {ONE_PER_LINE}")
     if len(first) == 1 and b"\r" in first[0]:

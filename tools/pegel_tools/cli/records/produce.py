@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import re
 import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Literal, cast
@@ -31,6 +32,8 @@ if TYPE_CHECKING:
 
 # A delivery fails when there is no progress (``--timeout``), not because many records are queued.
 _DELIVERY_TIMEOUT_MIN = 600.0
+# A field in quotes that contains quotes, as spreadsheets write it. No JSON string looks like this.
+_DOUBLED_QUOTES = re.compile(rb'"[^"]*+(?:""[^"]*+)++"')
 
 
 def _known_encoding(
@@ -60,14 +63,18 @@ def _with_key(split: Split, key: bytes) -> Split:
 
 
 def _without_csv_syntax(split: Split, separator: bytes) -> Split:
-    """Refuse the lines of a spreadsheet's file that would leave its quotes in a key or value."""
+    """Skip a spreadsheet's empty rows, and refuse lines that would leave its quotes in a record."""
+    is_tab = separator == b"\t"
 
     def is_csv(line: bytes) -> bool:
-        value = line.partition(separator)[2]
-        is_quoted = line.startswith(b'"') or (value.startswith(b'"') and value.endswith(b'"'))
-        return is_quoted or line == b"sep=" + separator
+        key, _, value = line.partition(separator)
+        if is_tab:  # `pegel consume --with-keys` prints such lines, also with JSON strings
+            return any(_DOUBLED_QUOTES.fullmatch(field) for field in (key, value))
+        return key.startswith(b'"') or value.startswith(b'"') or line == b"sep=" + separator
 
     def checked(lines: list[bytes], before: int) -> Columns:
+        if not is_tab:
+            lines = [line if line.strip(separator) else b"" for line in lines]
         wrong = next((n for n, line in enumerate(lines) if is_csv(line)), None)
         if wrong is None:
             return split(lines, before)
@@ -253,7 +260,7 @@ def produce(
         split: Split = JsonLines(headers)
     else:
         split = PlainLines(separator, headers)
-        if separator in {b",", b";"} and encoding != BYTES:
+        if separator in {b",", b";", b"\t"} and encoding != BYTES:
             split = _without_csv_syntax(split, separator)
     if key is not None:
         split = _with_key(split, os.fsencode(key))

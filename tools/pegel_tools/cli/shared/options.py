@@ -302,21 +302,34 @@ def parse_settings(settings: Iterable[str], hint: str) -> dict[str, str]:
     """Parse ``KEY=VALUE`` pairs, such as retention.ms=3600000.
 
     Raises:
-        click.BadParameter: one is not such a pair, or has a unit, which brokers do not support.
+        click.BadParameter: one is not such a pair, has a unit, which brokers do not support, or
+            is a retention time in seconds.
     """
-    from pegel.runtime.parsing.settings import short_retention, without_unit
+    from pegel.runtime.parsing.settings import (
+        is_retention_in_seconds,
+        short_retention,
+        without_unit,
+    )
 
     pairs = parse_pairs(settings, hint, "KEY=VALUE, such as retention.ms=3600000")
     found = once_each(((key, value.strip()) for key, value in pairs), hint)
     for key, value in found.items():
         if listed := re.fullmatch(r"\[([\w ,]*)\]", value):  # as Kafka's scripts take a list
             found[key] = listed[1]
-        number = without_unit(key, value)
-        if number is not None:
+        if is_retention_in_seconds(key, value):
+            raise click.BadParameter(
+                f"{key}={value} would delete records after {show_seconds(int(value) / 1000)}: for "
+                f"{show_seconds(int(value))}, write {key}={value}000; if you mean milliseconds, "
+                f"write {key}={value}ms",
+                param_hint=hint,
+            )
+        if is_retention_in_seconds(key, milliseconds := value.removesuffix("ms")):
+            found[key] = milliseconds
+        elif (number := without_unit(key, value)) is not None:
             raise click.BadParameter(
                 f"{key} takes a plain whole number: write {key}={number}", param_hint=hint
             )
-        kept = short_retention(key, value)
+        kept = short_retention(key, found[key])
         if kept is not None:
             echo(f"pegel: {key}={value} deletes records after {show_seconds(kept)}", err=True)
     return found
