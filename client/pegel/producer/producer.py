@@ -660,6 +660,7 @@ class Producer(Generic[K, V]):
                 exception is being handled, or if calls have timed out for all of these records.
 
         Raises:
+            TransactionAbortedError: an open transaction without a consumer had records.
             PegelError: as ``flush``.
         """
         timeout = as_timeout(timeout)
@@ -682,6 +683,8 @@ class Producer(Generic[K, V]):
             unclosed.forget(self._sender)
             if self._transactor is not None:
                 self._transactor.on_closed()
+        if self._transactor is not None and self._transactor.closing_error is not None:
+            raise self._transactor.closing_error
 
     async def _deliver_rest(self) -> None:
         if self._finish_arriving is not None:

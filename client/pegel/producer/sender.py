@@ -85,6 +85,10 @@ class TransactionGate(Protocol):
     def forgets(self) -> bool:
         """Whether batches in doubt need no retry once the transaction is abandoned."""
 
+    @property
+    def uncommitted(self) -> PegelError | None:
+        """The error for the records of an open transaction, if the producer ends now."""
+
     def admits(self, partition: tuple[str, int]) -> bool:
         """Whether records for this partition may be sent."""
 
@@ -193,6 +197,10 @@ class Sender:
         Must be called only when nothing is pending, and nothing in flight except abandoned batches.
         """
         self._ids.adopt(identity)
+
+    def uncommitted(self) -> PegelError | None:
+        """See ``TransactionGate.uncommitted``."""
+        return None if self._gate is None else self._gate.uncommitted
 
     def hurry(self, change: int) -> None:
         """Count the callers for whom batches are sent without lingering; ``change`` is 1 or -1."""

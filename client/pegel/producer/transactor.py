@@ -68,6 +68,7 @@ class Transactor:
 
     Attributes:
         sender: writes the records of this producer.
+        closing_error: closing has aborted records that the program meant to commit.
     """
 
     def __init__(self, cluster: Cluster, options: ProducerOptions) -> None:
@@ -78,6 +79,7 @@ class Transactor:
             cluster, options.transactional_id, kind=Kind.TRANSACTION, needs="write"
         )
         self.sender = Sender(cluster, options, self)
+        self.closing_error: PegelError | None = None
         self._loop = asyncio.get_running_loop()
         self._turn = asyncio.Lock()  # one request at a time
         self._joining: asyncio.Task[None] | None = None
@@ -111,6 +113,19 @@ class Transactor:
     @property
     def forgets(self) -> bool:
         return self._core.level >= JOINED_BY_WRITING  # the next epoch fences late batches
+
+    @property
+    def uncommitted(self) -> PegelError | None:
+        core = self._core
+        # The records of a transaction with a consumer are made again from what is read again.
+        is_only_copy = core.phase is Phase.OPEN and self._writes_alone and not core.abandoned
+        if not (is_only_copy and (core.partitions or self.sender.left())):
+            return None
+        return TransactionAbortedError(
+            f"the transaction of {self.transactional_id!r} was left open, so its records are lost: "
+            "call commit_transaction() to keep them, or abort_transaction() to discard them",
+            retriable=False,
+        )
 
     def admits(self, partition: tuple[str, int]) -> bool:
         if self._core.admits(partition):
@@ -241,10 +256,8 @@ class Transactor:
         await self.rest()
         if self._core.phase is Phase.OPEN:
             if current_ending().cause is Cause.FINISHED:
-                _log.warning(
-                    "the producer was closed in an open transaction, which is aborted; call "
-                    "commit_transaction() first to keep its records"
-                )
+                _log.warning("the producer was closed in an open transaction, which is aborted")
+                self.closing_error = self.uncommitted
             try:
                 with suppress(PegelError):
                     async with time_limit(OWN_CLOSE_WAIT):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import atexit
+import logging
 import os
 import sys
 import threading
@@ -25,6 +26,8 @@ from pegel.runtime.threads import START_RETRY, try_start
 if TYPE_CHECKING:
     from pegel.cluster.cluster import Cluster
     from pegel.producer.sender import Sender
+
+_log = logging.getLogger("pegel.producer")
 
 # Seconds without any acknowledgement after which the end of the process gives up. It does not wait
 # for the delivery timeout, because a forgotten producer often outlives its cluster.
@@ -220,11 +223,19 @@ def flush_or_report() -> None:
             _report(sender)
 
 
+def _report_open_transactions() -> None:
+    for sender, _ in _of_this_process():
+        if (error := sender.uncommitted()) is not None:
+            _log.error("%s", error)
+            exit_code.on_records_lost()
+
+
 @atexit.register
 def _at_exit() -> None:
     """Records come first, because a commit must not get ahead of the results of its records."""
     with ExitStack() as last_first:  # also after Ctrl-C
         last_first.callback(exit_code.fail_after_exit_handlers)
+        last_first.callback(_report_open_transactions)
         last_first.callback(flush_or_report)  # reports what was sent during the other steps
         for clean_up in exit_clean_ups:
             last_first.callback(clean_up)

@@ -208,6 +208,7 @@ class Producer(Generic[K, V]):
                 exception is being handled, or if calls have timed out for all of these records.
 
         Raises:
+            TransactionAbortedError: an open transaction without a consumer had records.
             PegelError: as ``flush``.
         """
         self._portal.portal.call_closing(self._inner.close(timeout))

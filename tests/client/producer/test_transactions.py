@@ -376,9 +376,11 @@ async def test_whoever_gives_up_waiting_for_the_end_does_not_change_it() -> None
 
 async def test_a_producer_that_is_closed_aborts_what_is_open() -> None:
     async with connected() as (cluster, client):
-        async with client.producer(transactional_id="x") as producer:
-            await producer.begin_transaction()
-            await producer.send("t", b"lost")
+        producer = client.producer(transactional_id="x")
+        await producer.begin_transaction()
+        await producer.send("t", b"lost")
+        with pytest.raises(TransactionAbortedError, match="call commit_transaction"):
+            await producer.close()
         assert cluster.transactions["x"].ended == [False]
 
 

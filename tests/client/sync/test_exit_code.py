@@ -21,6 +21,11 @@ def send():
     global client
     client = pegel.Client(sys.argv[1])
     client.producer(linger_ms=60_000).send_soon("t", b"last")
+def begin():
+    global producer
+    producer = pegel.Client(sys.argv[1]).producer(transactional_id="x")
+    producer.begin_transaction()
+    producer.send("t", b"last")
 """
 _IN_CHILD = """
 if __name__ == "__main__":
@@ -41,8 +46,20 @@ if __name__ == "__main__":
         (_IN_CHILD.format("fork"), False, 0),
         (_IN_CHILD.format("fork"), True, 120),
         (_IN_CHILD.format("spawn"), True, 120),
+        ("begin()", False, 120),
+        ("begin(); producer.commit_transaction()", False, 0),
     ],
-    ids=["stored", "lost", "exit(0)", "exception", "stored by a fork", "fork", "spawn"],
+    ids=[
+        "stored",
+        "lost",
+        "exit(0)",
+        "exception",
+        "stored by a fork",
+        "fork",
+        "spawn",
+        "open transaction",
+        "committed",
+    ],
 )
 def test_the_exit_code_is_chosen_after_the_other_handlers(tmp_path, ending, is_lost, code):
     script = tmp_path / "script.py"
