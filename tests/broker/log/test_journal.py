@@ -233,6 +233,65 @@ async def test_without_room_for_the_journal_logs_are_synced_and_deleted(journal_
     assert (await after_power_cut(harness)).log_end_offset == 1 + journal_exists
 
 
+async def test_a_round_that_is_refused_after_its_file_has_grown_does_no_harm(monkeypatch):
+    monkeypatch.setattr(journal, "_SHORTAGE_SECONDS", 0.0)
+    harness, _, log = await started()
+    writes = []
+
+    def refuse(call, path):
+        if (call, path) == ("write_at", JOURNAL):
+            writes.append(path)
+            if len(writes) == 2:  # The first one is the growth.
+                raise OSError(errno.ENOSPC, "No space left on device")
+
+    harness.disk.fault = refuse
+    await write(log, 20_000, 10)
+    assert (await after_power_cut(harness)).log_end_offset == 2
+
+
+@with_small_files
+async def test_batches_that_do_not_continue_their_log_reveal_a_lost_round(caplog):
+    harness, _, log = await started(10)
+    harness.queues.hold("log-bulk-sync")
+    await write(log, *[10] * 6)  # The first file has four rounds.
+    harness.lose_power()
+    harness.disk.files[JOURNAL].data[4 * BLOCK : 5 * BLOCK] = bytes(BLOCK)
+    assert (await harness.manager(page_cache_lost=True)).get("t", 0).log_end_offset == 3
+    assert "do not continue offset 3" in caplog.text
+
+
+async def test_truncated_batches_do_not_follow_new_ones_if_their_cancellation_is_damaged():
+    harness, _, log = await started(10, 10, 10)
+    await log.truncate_to(1)  # This writes the fourth round.
+    await write(log, LARGE)
+    harness.kill()
+    harness.disk.files[JOURNAL].data[4 * BLOCK + 40] ^= 1
+    assert (await harness.manager()).get("t", 0).log_end_offset == 2
+
+
+async def test_a_torn_end_is_restored_even_if_the_host_seems_to_have_kept_running():
+    harness, _, log = await started(10, 10, 10)
+    log.high_watermark = 3
+    log.checkpoints.write_checkpoints()
+    await drain()
+    harness.kill()
+    del harness.disk.files[log.segments[0].path()].data[-20:]
+    log = (await harness.manager()).get("t", 0)
+    assert (log.offline, log.log_end_offset) == (None, 3)
+
+
+async def test_a_replica_that_has_caught_up_does_not_wait_behind_bulk_syncs():
+    harness, manager, log = await started(10)
+    logs = [manager.create("t", 1, TOPIC_ID), log]
+    harness.queues.hold("log-bulk-sync")
+    for each in logs:
+        each.state.sync_urgency = SyncUrgency.COPYING
+        each.append_as_follower(batch(base_offset=each.log_end_offset, leader_epoch=0))
+        await drain(100)
+    log.hurry_sync()
+    await until(lambda: log.stored_offset == 2)
+
+
 async def test_a_small_disk_gets_a_small_journal():
     harness = Harness()
     harness.disk.capacity = 32 << 20

@@ -110,6 +110,12 @@ def test_a_file_that_was_cut_is_damaged(seed):
         assert file.read()[1], size
 
 
+def test_a_round_of_an_earlier_lap_with_the_same_stamp_is_the_end():
+    old, lap = Lap(0, 7), Lap(510, 7)
+    data = journal_format.encode_head(lap) + journal_format.encode_round(old, BLOCK, [b"x" * 50])
+    assert not list(journal_format.read_entries(data + bytes(BLOCK), lap))
+
+
 def test_a_round_of_the_largest_size_fits():
     for size in BLOCK, 5 * BLOCK + 1:
         room = journal_format.room_for_entries(size)

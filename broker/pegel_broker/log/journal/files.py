@@ -54,9 +54,10 @@ class JournalFiles:
     def grow(self, number: int, size: int) -> None:
         """Fill a file with zeros up to ``size`` bytes."""
         file, before = self._open[number], self._sizes[number]
-        file.write_at(before, bytes(size - before))
-        file.sync()
-        self._sizes[number] = size
+        if size > before:  # Otherwise the file has grown for a round that was then refused.
+            file.write_at(before, bytes(size - before))
+            file.sync()
+            self._sizes[number] = size
 
     def write(self, number: int, position: int, blocks: bytes) -> None:
         """Overwrite a part of a file, durably."""
@@ -72,7 +73,7 @@ class JournalFiles:
 
 def is_marked(disk: Disk, path: str) -> bool:
     """Whether ``meta.properties`` says that the directory has a journal."""
-    return disk.read_file(f"{path}/{META_PROPERTIES_FILE}").endswith(JOURNAL_MARK)
+    return JOURNAL_MARK.strip() in disk.read_file(f"{path}/{META_PROPERTIES_FILE}")
 
 
 def laps_of_files(disk: Disk, path: str) -> Mapping[str, Lap | None]:

@@ -137,6 +137,8 @@ def _problem_of_last_round(data: bytes, position: int, lap: Lap) -> str:
     size = _size_of_round(data, position, lap)
     if position + _padded(size) >= len(data):
         return "the file is cut short"
+    if not size and _has_checksum(data[position + 1 : position + SECTOR], _ROUND.size):
+        return ""  # A round of an earlier lap begins here, and stamps repeat.
     stamps = data[position : position + max(size, 1) : SECTOR]
     is_complete = stamps.count(lap.stamp) == len(stamps)
     return "the last round was written completely, but is invalid" if is_complete else ""

@@ -6,13 +6,13 @@ retention or compaction, and it can be repeated. Everything here blocks.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from uuid import UUID
 
 from pegel.protocol.record_batch.batch import read_header
-from pegel.runtime.disk import Disk
+from pegel.runtime.disk import Disk, File
 from pegel_broker.log.checkpoint_files import JOURNAL_FILES, UNREPLAYED_FILE
 from pegel_broker.log.journal import format as journal_format
 from pegel_broker.log.journal.files import is_marked, laps_of_files
@@ -34,26 +34,35 @@ class Stretch:
 
 @dataclass(frozen=True, slots=True)
 class JournaledBatches:
-    """What the journal has for the log in ``folder``. ``was_kept``: see ``keep``."""
+    """What the journal has for the log in ``folder``.
+
+    Attributes:
+        was_kept: see ``keep``.
+        report: takes a finding of damage.
+    """
 
     folder: str
     key: bytes
     stretches: Sequence[Stretch]
     was_kept: bool
+    report: Callable[[str], None]
+
+    def reach(self, end: int) -> int:
+        """Return the offset up to which the batches can continue a log that ends at ``end``."""
+        for stretch in self.stretches:
+            if stretch.start_offset <= end < stretch.end_offset:
+                end = stretch.end_offset
+        return end
 
     def append_missing(self, disk: Disk, segment_path: str, end: int) -> int:
         """Append the batches that continue a log which ends at ``end``, and return its new end."""
-        missing: list[Buffer] = []
         for stretch in self.stretches:
             if stretch.start_offset <= end < stretch.end_offset:
-                position = 0
-                while (header := read_header(stretch.batches, position)).next_offset <= end:
-                    position += header.size
-                missing.append(memoryview(stretch.batches)[position:])
-                end = stretch.end_offset
-        if missing:
-            with closing(disk.open(segment_path, create=True)) as file:
-                file.append(missing)
+                with closing(disk.open(segment_path, create=True)) as file:
+                    if _continue(file, end, stretch):
+                        end = stretch.end_offset
+        if any(stretch.end_offset > end for stretch in self.stretches):
+            self.report(f"{self.folder}: the journal has batches that do not continue offset {end}")
         return end
 
     def keep(self, disk: Disk) -> None:
@@ -74,6 +83,18 @@ class JournaledBatches:
             disk.sync_directory(self.folder)
 
 
+def _continue(segment: File, end: int, stretch: Stretch) -> bool:
+    """Append the batches from ``end`` on, unless the segment ends with another history."""
+    batches, previous, position = memoryview(stretch.batches), 0, 0
+    while (header := read_header(batches, position)).next_offset <= end:
+        previous, position = position, position + header.size
+    last, size = batches[previous:position], segment.size()
+    if size and last and segment.read(max(0, size - len(last)), len(last)) != last:
+        return False
+    segment.append([batches[position:]])
+    return True
+
+
 @dataclass(slots=True)
 class FoundJournal:
     """What a journal has for each log, by the log's key, oldest first.
@@ -90,8 +111,9 @@ class FoundJournal:
         kept, path = FoundJournal(), f"{folder}/{UNREPLAYED_FILE}"
         if (data := read_if_there(disk, path)) is not None:
             kept.read_file(path, data, _ONLY_LAP)
+        self.damage += kept.damage
         stretches = kept.stretches.get(key, []) + self.stretches.pop(key, [])
-        return JournaledBatches(folder, key, stretches, was_kept=data is not None)
+        return JournaledBatches(folder, key, stretches, data is not None, self.damage.append)
 
     def read_file(self, path: str, data: bytes, lap: Lap) -> None:
         for found in journal_format.read_entries(data, lap):

@@ -71,6 +71,13 @@ class SegmentSyncs:
             self._loop.call_soon(self._begin_steps)
         self._waiting.append(sync)
 
+    def withdraw(self, sync: SegmentSync) -> bool:
+        """Take a request back. Returns False if its sync has begun."""
+        is_waiting = sync in self._waiting
+        if is_waiting:
+            self._waiting.remove(sync)
+        return is_waiting
+
     def stop(self) -> None:
         """Begin no further step, and report no further sync to the logs."""
         self._is_stopped = True

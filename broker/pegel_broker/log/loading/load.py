@@ -151,12 +151,12 @@ def load_log(
     if mark is not None:
         options = options._replace(gaps=True)
     yield from finish_swaps(disk, folder)
-    loader = _Loader(disk, folder, options, progress)
+    loader = _Loader(disk, folder, options, progress, journaled)
     last, end = yield from loader.scan()
     if (restored_end := journaled.append_missing(disk, last.path(), end)) > end:
         offsets = f"{end} to {restored_end - 1}"
         _log.info(Event("journal_replayed", dir=folder, offsets=offsets))
-        loader = _Loader(disk, folder, options._replace(clean=False), progress)
+        loader = _Loader(disk, folder, options._replace(clean=False), progress, journaled)
         yield from loader.scan()
     loaded = yield from loader.finish()
     loaded.transactions_known_from = int(mark) if mark and mark.isdigit() else None
@@ -257,8 +257,14 @@ def finish_swaps(disk: Disk, folder: str) -> Phases[None]:
 
 class _Loader:
     def __init__(
-        self, disk: Disk, folder: str, options: LoadOptions, progress: LoadProgress
+        self,
+        disk: Disk,
+        folder: str,
+        options: LoadOptions,
+        progress: LoadProgress,
+        journaled: JournaledBatches,
     ) -> None:
+        self._journaled = journaled
         self._disk = disk
         self._folder = folder
         self._options = options
@@ -608,7 +614,10 @@ class _Loader:
         # gap in a copy is no torn write: the segments after it may be the only current ones.
         is_copied_end = options.may_end_early and end.cut_short and following is None
         is_copied_gap = options.is_copy and (end.problem is None or end.cut_short) and valid_after
-        if not (is_copied_end and not valid_after) and recovery.is_damage(
+        # Whatever has torn the end, the replay restores it if the journal has all that counts.
+        restorable = self._journaled.reach(next_offset)
+        is_journaled = restorable >= max(next_offset + 1, options.reached) and not options.clean
+        if not ((is_copied_end or is_journaled) and not valid_after) and recovery.is_damage(
             next_offset=next_offset,
             recovery_point=2**63 - 1 if options.clean else options.recovery_point,
             high_watermark=options.high_watermark,
