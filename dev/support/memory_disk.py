@@ -173,6 +173,7 @@ class MemoryDisk:
         cached: whether ``read_nowait`` finds everything in the page cache.
         at_once: whether ``append_at_once`` writes, or leaves that to the queue.
         open_files: number of open handles.
+        mounts: how often the file system has been mounted.
     """
 
     at_once = False
@@ -190,6 +191,7 @@ class MemoryDisk:
         self.wall_ms: Callable[[], int] = lambda: 0
         self.cached = True
         self.open_files = 0
+        self.mounts = 1
         self.flushes = 0
         self.random = Random(0)
         self._identities = 0
@@ -306,6 +308,9 @@ class MemoryDisk:
             self._identities += 1
             node.identity = f"{self._identities:08d}"
         return node.identity
+
+    def mount_id(self, path: str) -> str:
+        return str(self.mounts)
 
     def list_directory(self, path: str) -> list[str]:
         self.enter("list_directory", path)

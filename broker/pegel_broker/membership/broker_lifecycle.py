@@ -103,6 +103,7 @@ class BrokerSession:
         # Whether the event loop has mostly waited for a processor, at some time since the last
         # response to a heartbeat.
         self.was_starved = False
+        self.verdict = ""  # the controller's on the data directory, if it has told one
         self._first_index = -1  # when startup was complete
         self.disk_timeout = disk_timeout
         # When a heartbeat first found that the disk had used up half of that time.
@@ -249,7 +250,7 @@ class BrokerSession:
             if response.has_rival:
                 self._listener.on_rival()
             if not response.error:
-                self.broker_epoch = response.broker_epoch
+                self.broker_epoch, self.verdict = response.broker_epoch, response.verdict
                 broker, epoch = self._registration.broker_id, response.broker_epoch
                 _log.info(Event("registered", broker=broker, broker_epoch=epoch))
                 return

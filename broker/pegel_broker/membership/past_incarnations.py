@@ -34,23 +34,26 @@ def on_start(disk: Disk, log_dir: str, own: UUID) -> tuple[UUID, ...]:
         return ()
     known = (*known, own)[-KEPT_MAX:]
     try:
-        _write(disk, log_dir, known)
+        write(disk, log_dir, known)
     except OSError:  # the disk is full: an outdated file would make the next start look like a copy
         with suppress(OSError):
             disk.remove(f"{log_dir}/{FILE}")
     return known
 
 
-def is_damaged(disk: Disk, log_dir: str) -> bool:
-    """Whether the file exists but is unreadable. The directory may then be an old copy."""
-    return disk.exists(f"{log_dir}/{FILE}") and not _read(disk, log_dir)
+def is_lost(disk: Disk, log_dir: str, *, is_expected: bool) -> bool:
+    """Whether the file is unreadable, or missing although it ``is_expected``.
+
+    The directory may then be an old copy.
+    """
+    return (is_expected or disk.exists(f"{log_dir}/{FILE}")) and not _read(disk, log_dir)
 
 
 def on_registered(disk: Disk, log_dir: str, own: UUID) -> None:
     """The controller has registered this process: if there is no list yet, it can begin."""
     if own not in _read(disk, log_dir):
         with suppress(OSError):  # the next start tries again
-            _write(disk, log_dir, [own])
+            write(disk, log_dir, [own])
 
 
 def _read(disk: Disk, log_dir: str) -> tuple[UUID, ...]:
@@ -64,6 +67,7 @@ def _read(disk: Disk, log_dir: str) -> tuple[UUID, ...]:
         return ()
 
 
-def _write(disk: Disk, log_dir: str, incarnations: Sequence[UUID]) -> None:
+def write(disk: Disk, log_dir: str, incarnations: Sequence[UUID]) -> None:
+    """Replace the list. Raises OSError."""
     ids = [str(incarnation) for incarnation in incarnations for _ in range(2)]
     disk.write_file(f"{log_dir}/{FILE}", json.dumps(ids).encode())

@@ -27,7 +27,6 @@ from pegel_broker.coordinator.transaction.options import TransactionOptions
 from pegel_broker.handlers.authorization.gate import answer_here
 from pegel_broker.handlers.context import Broker
 from pegel_broker.log.open_files import advise_on_connections
-from pegel_broker.membership import past_incarnations
 from pegel_broker.membership.address_check import AdvertisedAddress
 from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.link_checks import LinkChecks
@@ -51,6 +50,7 @@ from pegel_broker.replication.leader.fetch_session import FetchSessionCache
 from pegel_broker.replication.manager import ReplicaManager, ReplicationOptions
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.security.authorizer import new_authorizer
+from pegel_controller.control.directory_verdict import DirectoryVerdict
 from pegel_controller.control.heartbeat_gaps import SILENCE_MAX
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.metadata.log_id import log_id_of
@@ -325,11 +325,10 @@ class BrokerPart:
         """Created when the session first needs it, because it contains the bound ports."""
         config, world, logs = self._config, self._context.world, self._storage.logs
         incarnation = uuid.UUID(int=world.random.getrandbits(128), version=4)
-        known = past_incarnations.on_start(world.disk, self._directory.log_path, incarnation)
-        logs.on_incarnation(incarnation, known[-2] if known else None)
-        # A directory that may be an old copy reports neither a boot id nor a clean shutdown. The
-        # controller then treats this start like one after a power cut.
-        is_doubtful = past_incarnations.is_damaged(world.disk, self._directory.log_path)
+        known = self._storage.on_incarnation(incarnation)
+        # A controller before 0.9.0 ignores the verdict. Without a boot id and a clean shutdown, it
+        # treats this start like one after a power cut.
+        is_intact = self._storage.verdict is DirectoryVerdict.INTACT
         host, port = self._advertised[0]
         return m.RegisterBrokerRequest(
             broker_id=config.node_id,
@@ -337,8 +336,8 @@ class BrokerPart:
             host=host,
             port=port,
             rack=config.rack,
-            boot_id="" if is_doubtful else self._storage.boot_id,
-            clean_shutdown=logs.was_clean and logs.last_broker_epoch >= 0 and not is_doubtful,
+            boot_id=self._storage.boot_id if is_intact else "",
+            clean_shutdown=is_intact and not self._storage.has_crashed,
             cluster_id=self._storage.cluster_id,
             log_dirs=tuple(sorted(logs.directory_ids.values())),
             advertised_http_port=self._http_port,
@@ -350,12 +349,13 @@ class BrokerPart:
             ),
             known_incarnations=known,
             capacity=config.capacity,
+            verdict=self._storage.verdict.value,
         )
 
     async def _become_ready(self, address: Address) -> None:
         config, world, session = self._config, self._context.world, self.session
         await session.caught_up.wait()
-        past_incarnations.on_registered(world.disk, self._directory.log_path, session.incarnation)
+        self._storage.on_registered(session.incarnation, session.verdict)
         try:
             await prepare_users(config, world, self.broker)
         except NodeConfigError as error:

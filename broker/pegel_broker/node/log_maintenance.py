@@ -40,6 +40,7 @@ class LogMaintenance:
         self._broker = broker
         self._clock = storage.clock
         self._last_time = storage.last_time
+        self._storage = storage
         self._logs = storage.logs
         # The logs whose size is about to be checked, by topic and partition.
         self._grown: dict[tuple[str, int], None] = {}
@@ -81,7 +82,7 @@ class LogMaintenance:
             are_open = asyncio.Event()
             replicas.pending_replicas.afterwards(are_open.set)
             await are_open.wait()
-        replicas.repairs.start()
+        replicas.repairs.start(is_moved=self._storage.is_moved)
         await self._background_pass.run()
 
     async def _apply_retention(self, caught_up: asyncio.Event) -> None:

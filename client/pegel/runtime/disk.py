@@ -21,7 +21,7 @@ from queue import SimpleQueue
 from typing import Any, Generic, Protocol, TypeVar
 
 from pegel.runtime.disk_progress import note_progress
-from pegel.runtime.file_identity import file_identity
+from pegel.runtime.file_identity import file_identity, mount_id
 from pegel.runtime.output_buffer import unfilled
 from pegel.runtime.sync_threads import SyncThreads
 from pegel.runtime.threads import START_RETRY, try_start
@@ -151,6 +151,10 @@ class Disk(Protocol):
 
     def identity(self, path: str) -> str:
         """A word that stays the same for this file, and differs for each copy of it."""
+        ...
+
+    def mount_id(self, path: str) -> str:
+        """A word that changes when this file's file system is mounted again; "" if unknown."""
         ...
 
     def list_directory(self, path: str) -> list[str]:
@@ -492,6 +496,9 @@ class RealDisk:
 
     def identity(self, path: str) -> str:
         return file_identity(path)
+
+    def mount_id(self, path: str) -> str:
+        return mount_id(path)
 
     def list_directory(self, path: str) -> list[str]:
         return sorted(os.listdir(path))

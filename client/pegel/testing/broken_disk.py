@@ -96,6 +96,9 @@ class BreakableDisk:
     def identity(self, path: str) -> str:
         return self._disk.identity(path)
 
+    def mount_id(self, path: str) -> str:
+        return self._disk.mount_id(path)
+
     def list_directory(self, path: str) -> list[str]:
         self.wait()
         return self._disk.list_directory(path)

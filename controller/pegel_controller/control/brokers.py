@@ -8,6 +8,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel_controller.control import features as levels
 from pegel_controller.control.crash_loops import CrashLoops
 from pegel_controller.control.deferred_changes import DeferredChanges
+from pegel_controller.control.directory_verdict import DirectoryVerdict, judge_registration
 from pegel_controller.control.heartbeat_gaps import SILENCE_MAX, HeartbeatGaps
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.control.partitions import DETAIL_LENGTH_MAX
@@ -15,7 +16,7 @@ from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.shutdowns import Shutdowns
 from pegel_controller.control.slow_brokers import SlowBrokers
 from pegel_controller.control.successors import Handicaps, Replica
-from pegel_controller.metadata.image import BrokerState, MetadataImage
+from pegel_controller.metadata.image import MetadataImage
 from pegel_controller.metadata.records import (
     BrokerFencedRecord,
     BrokerRegisteredRecord,
@@ -176,6 +177,7 @@ class BrokerControl:
         old = proposed.image.brokers.get(request.broker_id)
         session = self.sessions.get(request.broker_id)
         records: list[Record] = []
+        verdict: DirectoryVerdict | None = None
         if old is not None:
             if old.incarnation == request.incarnation:
                 if session is not None:
@@ -198,8 +200,10 @@ class BrokerControl:
                 records += self._fence_together(now, proposed, reasons)
             returned_at = now if session is None else min(now, session.claimed_at)
             self.came_or_went_at[request.broker_id] = returned_at
-            emptied = not set(old.log_dirs) <= set(request.log_dirs) or _is_old_copy(old, request)
-            if emptied or _lost_data(old, request):
+            if old.incarnation != request.incarnation:
+                verdict = judge_registration(old, request)
+            if verdict not in {None, DirectoryVerdict.INTACT}:
+                emptied = verdict is not DirectoryVerdict.MAY_LACK_END
                 lost = proposed.without(
                     request.broker_id, Reason.PAGE_CACHE_LOST, lost=True, emptied=emptied
                 )
@@ -226,7 +230,8 @@ class BrokerControl:
         self.sessions[request.broker_id] = session
         self._gaps[request.broker_id] = HeartbeatGaps(now)
         settled = levels.settle(proposed, self.supported_features(), self.controllers)
-        return [*records, registered, *settled], RegisterBrokerResponse(0, "", epoch, cluster_id)
+        response = RegisterBrokerResponse(0, "", epoch, cluster_id, verdict=str(verdict or ""))
+        return [*records, registered, *settled], response
 
     def _silent_with(self, now: float, proposed: ProposedState, restarted: int) -> list[int]:
         """Return the brokers that may have gone down together with the ``restarted`` one.
@@ -564,21 +569,3 @@ def _is_sole_replica(proposed: ProposedState, broker_id: int) -> bool:
     """Whether this live broker has partitions, and is the only replica of each."""
     keys = proposed.partitions_of(broker_id) if proposed.eligible(broker_id) else []
     return bool(keys) and all(len(proposed.partition(key).replicas) == 1 for key in keys)
-
-
-def _lost_data(old: BrokerState, request: RegisterBrokerRequest) -> bool:
-    """Whether the host has rebooted without a clean shutdown, and so may have lost records.
-
-    A broker also reports another boot id if it runs on a copy of its directory.
-    """
-    return not request.clean_shutdown and (not request.boot_id or request.boot_id != old.boot_id)
-
-
-def _is_old_copy(old: BrokerState, request: RegisterBrokerRequest) -> bool:
-    """Whether the log directory was restored from a copy older than the latest registration.
-
-    Such a directory lacks acknowledged records, even if the broker was shut down cleanly before the
-    copy was made.
-    """
-    known = request.known_incarnations
-    return bool(known) and old.incarnation not in known

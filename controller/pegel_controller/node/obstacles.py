@@ -140,7 +140,7 @@ def _why_copy_waits(status: RaftStatus, answers: Mapping[int, bytes]) -> str:
         "data directory is a copy, so the node votes only when all controllers run, because any "
         "of them may have newer data. Start a controller that has lost its disk with an empty "
         "directory. To go on without it and accept the loss, stop this node and delete its file "
-        '`raft/synced-end` (docs/operations/data-directories.md, "Copy a running node")'
+        '`raft/synced-end` (docs/operations/data-directories.md, "Old copies")'
     )
 
 

@@ -1,6 +1,6 @@
 """Decides which candidates a server may support while its log is a copy. Pure.
 
-A copy of a running node's directory may lack entries that the node acknowledged later. So its log
+A copy of a node's directory may lack entries that the node acknowledged later. So its log
 proves nothing about a candidate's. But each committed entry is also in another voter's log, and a
 candidate that is behind *no* voter has them all. Unlike an empty directory, the copy keeps its
 vote, because all voters may be copies.

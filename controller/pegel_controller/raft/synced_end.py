@@ -9,9 +9,9 @@ the log, but never ahead. A missing or damaged note claims nothing. Earlier rele
 file, which only leaves the note further behind.
 
 In a copy of a running node's directory, the note can be ahead, because it was copied later. So the
-note also has the identity of its own file, which shows whether it was copied. A byte after
-the note says whether the node was running then. Such a copy may lack acknowledged entries, whereas
-the copy of a stopped node is taken for a directory that was moved.
+note also has the identity of its own file, which shows whether it was copied. Any copy may lack
+entries that the node acknowledged later, also the copy of a stopped node. A byte after the note
+says whether the log is a copy that has yet to catch up.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from pegel_controller.raft.wal_format import HEADER_SIZE, first_payload, frame
 
 FILE = "synced-end"
 _POSITION = struct.Struct(">QQ")
-_RUNNING, _STOPPED, _COPY = b"R", b"S", b"C"
+_RUNNING, _COPY = b"R", b"C"
 
 
 class Position(NamedTuple):
@@ -60,7 +60,7 @@ class SyncedEnd:
         """Note that the node runs. Return whether the log is a copy that is yet to be accepted."""
         payload = self._payload()
         state = self._data()[HEADER_SIZE + len(payload) :][:1] if payload else b""
-        is_copy = state == _COPY or (state == _RUNNING and self.is_copy())
+        is_copy = state == _COPY or self.is_copy()
         self._state = _COPY if is_copy else _RUNNING
         self.write(end)
         return is_copy
@@ -95,8 +95,5 @@ class SyncedEnd:
 
     def close(self) -> None:
         if self._file is not None:
-            if self._state == _RUNNING:
-                self._state = _STOPPED
-                self.write(self._end)
             self._file.close()
             self._file = None

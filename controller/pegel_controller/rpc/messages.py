@@ -64,7 +64,8 @@ class RegisterBrokerRequest(Wire):
     `features`: the highest levels that the broker supports, by name (KIP-584). `encrypted`: clients
     and other brokers must use TLS on `host` and `port`. `listeners`: name, host and port of each
     client listener. `known_incarnations`: the latest processes that may have registered with this
-    log directory, according to the directory; empty if it does not know.
+    log directory, according to the directory; empty if it does not know. `verdict`: the broker's
+    `DirectoryVerdict`, which replaces the boot id and `clean_shutdown` from release 0.9.0 on.
     """
 
     broker_id: int
@@ -83,17 +84,22 @@ class RegisterBrokerRequest(Wire):
     known_incarnations: tuple[UUID, ...] = ()
     address_check: AddressCheck = AddressCheck.NOT_NEEDED
     capacity: Capacity = UNBOUNDED
+    verdict: str = ""
 
 
 @immutable
 class RegisterBrokerResponse(Wire):
-    """`has_rival`: the registered process with this id is alive, so this is not its restart."""
+    """`has_rival`: the registered process with this id is alive, so this is not its restart.
+
+    `verdict`: the final `DirectoryVerdict`, if this request has replaced an earlier process.
+    """
 
     error: int = 0
     message: str = ""
     broker_epoch: int = -1
     cluster_id: str = ""
     has_rival: bool = False
+    verdict: str = ""
 
 
 @immutable

@@ -1,8 +1,7 @@
 """Crash points of the files that a node stores next to its logs: the boot id of its host, the
 controllers that joined since it was configured, and the layout of a local cluster.
 
-Any boot id except the current one counts as a lost page cache. The controller uses its own
-information, so a missing file is harmless.
+Any boot or mount except the current one counts as a lost page cache.
 """
 
 from __future__ import annotations
@@ -20,11 +19,10 @@ from pegel_broker.local_cluster.layout import FILE as LAYOUT
 from pegel_broker.local_cluster.layout import load, plan
 from pegel_broker.membership.known_controllers import FILE as CONTROLLERS
 from pegel_broker.membership.known_controllers import read_controllers, write_controllers
-from pegel_broker.node.storage_part import BOOT_ID_FILE, BOOT_ID_PATH, read_boot_id
+from pegel_broker.node.last_run import BOOT_ID_FILE, Run, read_last_run
 
 DIRECTORY = "/node"
-_BOOT = b"0b7f6f3e-5a1c-4c6e-9d64-3a1f0c2b8e11"
-_NEXT_BOOT = b"c2a9d1f4-77e0-4b35-8f02-96d0ab54e7c3"
+_RUN = Run("0b7f6f3e-5a1c-4c6e-9d64-3a1f0c2b8e11", "2147483712", "5f")
 
 
 def _damaged(name: str, whole: bytes) -> Iterator[tuple[int, bytes]]:
@@ -42,18 +40,16 @@ def _damaged(name: str, whole: bytes) -> Iterator[tuple[int, bytes]]:
 
 
 def boot_id_damaged() -> Tally:
-    """Whether or not the host restarted, the page cache counts as lost, and the correct boot id
-    is stored."""
+    """A damaged note does not pass for that of the present boot, mount and copy."""
     tally = Tally("boot-id, each byte cut and each bit turned")
-    for now in (_BOOT, _NEXT_BOOT):
-        for point, data in _damaged(f"{BOOT_ID_FILE} in {now.decode()}", _BOOT):
-            disk = MemoryDisk()
-            for path, content in ((BOOT_ID_PATH, now), (f"{DIRECTORY}/{BOOT_ID_FILE}", data)):
-                disk.make_directories(path.rpartition("/")[0])
-                disk.write_file(path, content)
-            found = read_boot_id(disk, f"{DIRECTORY}/{BOOT_ID_FILE}")
-            require(found == (now.decode(), True), f"{BOOT_ID_FILE} at {point}: {found}")
-            tally.take("page cache not trusted")
+    path = f"{DIRECTORY}/{BOOT_ID_FILE}"
+    for point, data in _damaged(BOOT_ID_FILE, _RUN.encode()):
+        disk = MemoryDisk()
+        disk.make_directories(DIRECTORY)
+        disk.write_file(path, data)
+        found = read_last_run(disk, path)
+        require(found != _RUN, f"{BOOT_ID_FILE} at {point}: {found}")
+        tally.take("page cache not trusted")
     return tally
 
 

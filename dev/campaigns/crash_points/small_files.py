@@ -33,7 +33,7 @@ from pegel_broker.membership.past_incarnations import FILE as INCARNATIONS
 from pegel_broker.membership.past_incarnations import on_registered
 from pegel_broker.membership.removed_brokers_file import FILE as DEPARTURES
 from pegel_broker.membership.removed_brokers_file import BrokerStatus, write_departures
-from pegel_broker.node.storage_part import BOOT_ID_FILE
+from pegel_broker.node.last_run import BOOT_ID_FILE
 
 
 class Power:

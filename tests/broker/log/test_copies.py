@@ -73,7 +73,7 @@ async def test_a_slow_copy_serves_a_prefix_and_goes_on(seed):
     await source.copy_slowly(copy.disk, Random(seed))
     manager = await copy.manager(SETTINGS, page_cache_lost=bool(seed % 2))
     log, copy_id = manager.get("t", 0), manager.copy_id
-    assert (log.offline, manager.is_live_copy, bool(copy_id)) == (None, True, True)
+    assert (log.offline, manager.is_copy, bool(copy_id)) == (None, True, True)
     end = log.log_end_offset
     assert end >= 11
     assert (await read_all(source.log)).startswith(await read_all(log))
@@ -81,7 +81,7 @@ async def test_a_slow_copy_serves_a_prefix_and_goes_on(seed):
     await settle(log)
     copy.kill()
     manager = await Harness(disk=copy.disk).manager(SETTINGS)
-    assert (manager.get("t", 0).log_end_offset, manager.is_live_copy) == (end + 1, False)
+    assert (manager.get("t", 0).log_end_offset, manager.is_copy) == (end + 1, False)
     assert manager.copy_id == copy_id  # The controller may not have heard of the copy yet.
 
 
@@ -101,7 +101,7 @@ async def test_a_copy_of_a_stopped_broker_has_lost_nothing():
     source = await Source().start()
     await source.manager.close()
     manager = await Harness(disk=source.copy(MemoryDisk())).manager()
-    assert (manager.is_live_copy, manager.copy_id) == (False, "")
+    assert (manager.is_copy, manager.was_clean, bool(manager.copy_id)) == (True, True, True)
     del source.disk.files[source.log.segments[-1].path()].data[-1:]
     assert (await Harness(disk=source.copy(MemoryDisk())).manager()).get("t", 0).offline
 

@@ -6,7 +6,7 @@ from dev.support.memory_disk import MemoryDisk
 from pegel_broker.membership.past_incarnations import (
     FILE,
     KEPT_MAX,
-    is_damaged,
+    is_lost,
     on_registered,
     on_start,
 )
@@ -48,12 +48,13 @@ def test_a_full_disk_does_not_keep_an_outdated_file() -> None:
 
 def test_a_damaged_file_counts_as_damaged_until_a_process_has_registered() -> None:
     disk = _directory()
-    assert not is_damaged(disk, "/logs"), "an earlier release may have run here"
+    assert not is_lost(disk, "/logs", is_expected=False), "an earlier release may have run here"
+    assert is_lost(disk, "/logs", is_expected=True)
     disk.write_file(f"/logs/{FILE}", b'["no uuid"]')
     assert on_start(disk, "/logs", ONE) == ()
-    assert is_damaged(disk, "/logs")
+    assert is_lost(disk, "/logs", is_expected=False)
     on_registered(disk, "/logs", ONE)
-    assert not is_damaged(disk, "/logs")
+    assert not is_lost(disk, "/logs", is_expected=False)
 
 
 def test_no_wrong_bit_makes_the_directory_look_like_an_old_copy() -> None:

@@ -20,9 +20,9 @@ from pegel_broker.config.node_config import ROLE_BROKER, NodeConfig
 from pegel_broker.membership.cluster_clock import ClusterClock
 from pegel_broker.membership.known_controllers import read_controllers
 from pegel_broker.node import data_directory
+from pegel_broker.node.last_run import BOOT_ID_FILE, BOOT_ID_PATH, current_run, read_last_run
 from pegel_broker.node.log_maintenance import LogMaintenance
 from pegel_broker.node.node import Node
-from pegel_broker.node.storage_part import BOOT_ID_FILE, BOOT_ID_PATH, read_boot_id
 from pegel_broker.replication.partition.pending_replicas import FEW
 
 TIMEOUT = 20.0
@@ -167,15 +167,17 @@ async def test_no_records_are_deleted_before_the_topics_settings_are_known() -> 
 @pytest.mark.parametrize(
     ("now", "before", "expected"),
     [
-        ("one", None, ("one", False)),
-        ("one", "one", ("one", False)),
-        ("two", "one", ("two", True)),
-        (None, "", ("", True)),
-        (None, None, ("", True)),
+        ("one", "one 1 ", True),
+        ("one", "one 2 ", False),
+        ("one", "one", False),
+        ("one", None, False),
+        ("two", "one 1 ", False),
+        (None, "", False),
+        (None, None, False),
     ],
 )
-def test_a_host_without_a_boot_id_may_have_lost_its_page_cache(
-    now: str | None, before: str | None, expected: tuple[str, bool]
+def test_only_the_same_boot_and_mount_have_kept_the_page_cache(
+    now: str | None, before: str | None, expected: bool
 ) -> None:
     """Outside Linux, the remains of a write after a power failure would count as corruption."""
     disk = MemoryDisk()
@@ -183,4 +185,5 @@ def test_a_host_without_a_boot_id_may_have_lost_its_page_cache(
         if content is not None:
             disk.make_directories(path.rpartition("/")[0])
             disk.write_file(path, content.encode())
-    assert read_boot_id(disk, f"/data/{BOOT_ID_FILE}") == expected
+    last_run = read_last_run(disk, f"/data/{BOOT_ID_FILE}")
+    assert current_run(disk, "/data").is_same_mount(last_run) == expected

@@ -151,7 +151,7 @@ def test_an_acknowledgement_before_its_sync_is_detected() -> None:
 
 
 def test_ignoring_the_boot_id_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(node_files, "read_boot_id", lambda *_: (node_files._BOOT.decode(), False))
+    monkeypatch.setattr(node_files, "read_last_run", lambda *_: node_files._RUN)
     with pytest.raises(CrashPointError, match="boot-id at 0"):
         node_files.boot_id_damaged()
 
@@ -176,7 +176,7 @@ def test_a_small_file_that_is_not_synced_is_detected(
 def test_a_violation_can_be_repeated_with_one_command(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(node_files, "read_boot_id", lambda *_: (node_files._BOOT.decode(), True))
+    monkeypatch.setattr(node_files, "read_last_run", lambda *_: node_files._RUN)
     monkeypatch.setattr(sys, "argv", ["crash_points", "--only", "files of a node"])
     assert command.main() == 1
     told = capsys.readouterr().out

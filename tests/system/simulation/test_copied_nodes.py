@@ -1,4 +1,4 @@
-"""A copy of a running node never overrules an intact peer, and harmless copies just start."""
+"""A copy of a node never overrules an intact peer, and harmless copies just start."""
 
 from __future__ import annotations
 
@@ -42,6 +42,10 @@ def _stop_cleanly(site, node):
     site.nodes[node].down = 1
     site.nodes[node].stop()
     site.until("the stop", lambda: site.nodes[node].loop is None)
+
+
+def _verdicts(site):
+    return {machine.node.session.verdict for machine in site.nodes.values()}
 
 
 def _elects(site):
@@ -150,17 +154,115 @@ def test_a_single_node_starts_from_a_copy(is_image):
         _assert_whole(single)
 
 
-def test_a_directory_that_was_moved_after_a_clean_stop_needs_only_a_majority():
+def test_a_moved_directory_keeps_its_files():
     with _started(3) as site:
         _compact(site)
         _stop_cleanly(site, 1)
         _copy(site, 1)
-        site.switch_off(2, 3)
-        site.switch_on(1, 3)
-        assert _elects(site)
-        site.switch_on(2)
+        site.wait(1.0)
+        site.switch_on(1)
         _assert_whole(site)
         assert not _repairs(site, 1)
+
+
+def test_a_stopped_cluster_is_moved_without_a_loss_of_trust():
+    with _started(3) as site:
+        _compact(site)
+        for node in site.nodes:
+            _stop_cleanly(site, node)
+        _copy(site, 1, 2, 3)
+        site.switch_on(1, 2, 3)
+        _assert_whole(site)
+        assert _verdicts(site) == {"intact"}
+        assert not any(_repairs(site, node) for node in site.nodes)
+
+
+def _copy_of_stopped(site, node):
+    _stop_cleanly(site, node)
+    copy = site.nodes[node].copy_disk()
+    site.switch_on(node)
+    site.until_healthy()
+    return copy
+
+
+@pytest.mark.parametrize("verdict", ["old copy", "may lack its end"])
+def test_the_copy_of_a_stopped_node_waits_for_the_intact_one(verdict):
+    with _started(3) as site:
+        copy = _copy_of_stopped(site, 1)
+        if verdict == "may lack its end":
+            del copy["/data/log/incarnations.json"]
+        site.switch_off(3)
+        site.write()
+        site.switch_off(1, 2)
+        site.nodes[1].restore_disk(copy)
+        site.switch_on(1, 3)
+        assert not _elects(site)
+        site.switch_on(2)
+        _assert_whole(site)
+        assert site.nodes[1].node.session.verdict == verdict
+
+
+def test_the_compacted_log_in_an_old_copy_of_a_stopped_node_is_copied_again():
+    with _started(3) as site:
+        _compact(site)
+        copy = _copy_of_stopped(site, 1)
+        site.switch_off(1)
+        site.nodes[1].restore_disk(copy)
+        site.switch_on(1)
+        _assert_whole(site)
+        assert _repairs(site, 1) == 1
+
+
+@pytest.mark.parametrize("how", ["stop", "kill", "kill in a container"])
+def test_restarts_in_turn_leave_every_directory_intact(how):
+    with _started(3) as site:
+        for node, machine in site.nodes.items():
+            site.write()
+            _stop_cleanly(site, node) if how == "stop" else site.switch_off(node)
+            machine.disk.mounts += how == "kill in a container"
+            site.switch_on(node)
+            site.wait(3.0)
+            _assert_whole(site)
+        assert _verdicts(site) == {"intact"}
+
+
+@pytest.mark.parametrize("volume", ["mounted", "remounted"])
+def test_unsynced_logs_are_trusted_only_on_the_same_mount(volume):
+    is_remounted = volume == "remounted"
+    with _started(3) as site:
+        site.do(site.client.admin.alter_config("topic", TOPIC, {"write.caching": "true"}))
+        site.wait(1.0)
+        site.switch_off(1)
+        site.nodes[1].disk.mounts += is_remounted
+        site.switch_on(1)
+        site.wait(3.0)
+        _assert_whole(site)
+        verdict = site.nodes[1].node.session.verdict
+        assert verdict == ("may lack its end" if is_remounted else "intact")
+
+
+def test_an_invalid_end_on_a_new_mount_is_not_taken_for_a_harmless_kill():
+    with _started(3) as site:
+        segment = _log(site, 1).segments[-1].path()
+        site.switch_off(1)
+        site.nodes[1].disk.files[segment].data[-2] ^= 1
+        site.nodes[1].disk.mounts += 1
+        site.switch_on(1)
+        site.wait(3.0)
+        _assert_whole(site)
+        assert site.nodes[1].node.session.verdict == "may lack its end"
+
+
+def test_a_single_node_goes_on_from_its_own_old_copy():
+    with _started(1) as single:
+        copy, kept = _copy_of_stopped(single, 1), list(single.acknowledged)
+        single.write()
+        single.switch_off(1)
+        single.nodes[1].restore_disk(copy)
+        single.acknowledged = kept
+        single.switch_on(1)
+        _assert_whole(single)
+        assert _verdicts(single) == {"intact"}
 
 
 def test_a_copy_of_the_metadata_restores_the_quorum_after_two_disks_are_lost():

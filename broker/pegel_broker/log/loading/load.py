@@ -132,6 +132,7 @@ class LoadedLog:
     epochs: LeaderEpochs = field(default_factory=LeaderEpochs)
     transactions_known_from: int | None = None
     gaps: bool = False
+    was_cut: bool = False  # whether loading has removed an invalid end
 
 
 def load_log(
@@ -277,6 +278,7 @@ class _Loader:
         self._has_aborted = {*files[TRANSACTION_INDEX_SUFFIX], *files[TRANSACTION_CHECKSUM_SUFFIX]}
         self._log_start_offset = max(options.log_start_offset, bases[0])
         self._log_end_offset = 0
+        self._was_cut = False
         # How many bytes of the last segment were indexed during loading, because its index files
         # did not cover them.
         self._indexed_bytes = 0
@@ -330,6 +332,7 @@ class _Loader:
             high_watermark=max(start, min(options.high_watermark, end)),
             cleaned_offset=options.cleaned_offset,
             epochs=self._epochs,
+            was_cut=self._was_cut,
         )
 
     def _ends_early(self, evidence: str) -> CorruptLogError:
@@ -636,6 +639,7 @@ class _Loader:
             remove_segment_files(self._disk, later)
         del self._segments[number + 1 :]
         file.truncate(end.position)
+        self._was_cut = True
         segment.size = segment.written = end.position
         return True
 

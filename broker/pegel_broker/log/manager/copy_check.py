@@ -2,7 +2,8 @@
 
 A program that copies the directory of a running broker reads each file at another moment. So the
 logs may end before their checkpoints, and all of them lack what was acknowledged later. The cluster
-handles the same loss after a power failure, provided that it is told.
+handles the same loss after a power failure, provided that it is told. The copy of a stopped broker
+is consistent, but may be old as well.
 
 A file in the directory has the identity of ``meta.properties``, which is never written again. In
 a copy, that identity differs. Everything here blocks.
@@ -24,18 +25,20 @@ _REFUSED_FILE = "refused-copy"
 class Origin(NamedTuple):
     """Whether the directory was copied since the last start.
 
-    ``copy_id`` changes with each copy that may lack records, and is empty if there was none.
+    ``copy_id`` changes with each copy, and is empty if there was none. ``is_noted`` is false if the
+    directory lacks the file.
     """
 
     is_copy: bool
     copy_id: str
+    is_noted: bool = True
 
 
 def read_origin(disk: Disk, path: str) -> Origin:
     """A directory without the file is new, or from an earlier release, and counts as original."""
     data = read_if_there(disk, f"{path}/{FILE}")
     if data is None:
-        return Origin(is_copy=False, copy_id="")
+        return Origin(is_copy=False, copy_id="", is_noted=False)
     identity, _, copy_id = data.decode(errors="replace").strip().partition(" ")
     return Origin(identity != disk.identity(f"{path}/{META_PROPERTIES_FILE}"), copy_id)
 

@@ -95,7 +95,7 @@ class LogManager:
     ) -> None:
         """Lock and check every directory, then load and recover its logs.
 
-        ``page_cache_lost`` is true if the host crashed or was restarted since the previous run. The
+        ``page_cache_lost`` is true unless the boot and the mount are those of the previous run. The
         unsynced end of a log may then be missing or torn, even below the checkpointed high
         watermark.
 
@@ -287,14 +287,28 @@ class LogManager:
         return all(opened.clean for opened in self._opened)
 
     @property
-    def is_live_copy(self) -> bool:
-        """Whether a directory was copied since the previous run, which had not ended cleanly."""
-        return any(opened.is_live_copy for opened in self._opened)
+    def is_copy(self) -> bool:
+        """Whether a directory was copied since the previous run."""
+        return any(opened.is_copy for opened in self._opened)
 
     @property
     def copy_id(self) -> str:
-        """A text that changes with each such copy, and is empty if there has never been one."""
+        """A text that changes with each copy, and is empty if there has never been one."""
         return "".join(opened.copy_id for opened in self._opened)
+
+    @property
+    def had_copy_check(self) -> bool:
+        """Whether a release that notices copies had already used a directory."""
+        return any(opened.is_noted for opened in self._opened)
+
+    @property
+    def has_lost_nothing(self) -> bool:
+        """Whether every log proves that it has synced all that it has confirmed.
+
+        An invalid end speaks against that, because damage can look like a torn write.
+        """
+        has_all = not any(opened.has_lost_bytes for opened in self._opened)
+        return has_all and all(log.has_lost_nothing for log in self._logs.values())
 
     @property
     def last_broker_epoch(self) -> int:

@@ -25,7 +25,7 @@ _FINDING = "its files were a copy, which may have had records that compaction ha
 
 
 class CopiedReplica:
-    """One replica that was found in a copy of a running broker's directory."""
+    """One replica that was found in a copied directory, which may be out of date."""
 
     def __init__(self, context: RepairContext, replica: LocalReplica) -> None:
         self._context = context

@@ -78,8 +78,11 @@ class Repairs:
         self._tasks: dict[asyncio.Task[None], None] = {}
         self._is_running = False
 
-    def start(self) -> None:
-        """Take up what an earlier run has left. The broker must have opened all its replicas."""
+    def start(self, *, is_moved: bool = False) -> None:
+        """Take up what an earlier run has left. The broker must have opened all its replicas.
+
+        If the directory ``is_moved``, its files are copies that are known to be up to date.
+        """
         self._is_running = True
         for directory in self._logs.directories:
             directory.on_damage = self._on_damage
@@ -88,19 +91,23 @@ class Repairs:
         for log in self._logs.logs():
             self._on_damage(log.topic, log.partition)
         if self._is_new_copy:
-            self._spawn(self._settle_copies())
+            self._spawn(self._settle_copies(is_moved=is_moved))
 
     @property
     def _is_new_copy(self) -> bool:
         return self._logs.copy_id not in ("", self.journal.copy_id)
 
-    async def _settle_copies(self) -> None:
+    async def _settle_copies(self, *, is_moved: bool) -> None:
         """Accept or replace each copied log. If that is interrupted, the next start repeats it."""
         hosted = self._context.partitions.get
         copies = [
             hosted(log.topic, log.partition) for log in self._logs.logs() if log.state.is_copy
         ]
-        await asyncio.gather(*map(self._settle_copy, filter(None, copies)))
+        if is_moved:
+            for replica in filter(None, copies):
+                self._context.applier.accept_copy(replica)
+        else:
+            await asyncio.gather(*map(self._settle_copy, filter(None, copies)))
         self.journal.copy_id = self._logs.copy_id
         await self.journal.save()
 
