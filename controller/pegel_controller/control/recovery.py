@@ -199,7 +199,9 @@ class Recoveries:
 
         def rank(replica: int) -> tuple[int, ...]:
             if (end := ends.get(replica)) is not None:
-                return 0, _is_stale(state, end, ends.values()), -end.last_epoch, -end.end_offset
+                # Of two equally long logs, the one that begins later knows of more deletions.
+                is_stale = _is_stale(state, end, ends.values())
+                return 0, is_stale, -end.last_epoch, -end.end_offset, -end.start_offset
             return 1, replica not in state.last_known_elr[:1], replica in state.adding
 
         return tuple(sorted(state.replicas, key=rank))

@@ -22,7 +22,7 @@ class LogEnd(Wire):
 
     `has_lost_nothing`: the log has synced all that it has confirmed since it was in the ISR.
     `recent_epochs`: its last leader epochs, each with its first offset. Releases before 0.8.0 send
-    neither.
+    neither. Releases before 0.9.0 send no `start_offset`.
     """
 
     topic_id: UUID
@@ -35,6 +35,7 @@ class LogEnd(Wire):
     high_watermark: int = -1
     has_lost_nothing: bool = False
     recent_epochs: tuple[tuple[int, int], ...] = ()
+    start_offset: int = 0
 
 
 @dataclass(frozen=True, slots=True)

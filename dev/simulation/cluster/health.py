@@ -127,15 +127,21 @@ def _left_over(cluster: Cluster) -> str | None:
     """Files of a replica that its broker no longer has: a slow disk deletes them late.
 
     After a recovery of the quorum, records that would be truncated are set aside on purpose.
-    So are damaged files that may have records which no replica has.
+    So are committed records after an unclean election, and damaged files that may have records
+    which no replica has.
     """
     replica = {(n, f"{h.core.topic}-{h.core.partition}") for n, h in cluster.replica()}
     for n, folder in sorted({(n, folder) for n, folder, _ in _segments(cluster)} - replica):
-        if not (
-            folder.endswith("-stray") and (recovery_of(cluster.image()) or n in cluster.rotten)
-        ):
+        is_excused = recovery_of(cluster.image()) or n in cluster.rotten
+        if not (folder.endswith("-stray") and (is_excused or _was_unclean(cluster, folder))):
             return f"broker {n} still has the files of {folder}"
     return None
+
+
+def _was_unclean(cluster: Cluster, stray_folder: str) -> bool:
+    topic, _, number = stray_folder.rpartition(".")[0].rpartition("-")
+    state = cluster.image().partition(topic, int(number))
+    return state is not None and bool(state.unclean_epochs)
 
 
 def _segments(cluster: Cluster) -> Iterator[tuple[int, str, str]]:

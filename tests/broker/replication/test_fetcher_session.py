@@ -28,6 +28,10 @@ TOPIC = UUID(int=1)
 
 class Log(SimpleNamespace):
     @property
+    def saved_start_offset(self) -> int:
+        return self.log_start_offset
+
+    @property
     def stored_offset(self) -> int:
         return self.log_end_offset - (not self.is_stored)
 

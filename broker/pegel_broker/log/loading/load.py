@@ -62,7 +62,13 @@ from pegel_broker.log.segments.segment import (
     remove_segment_files,
     take_unsaved,
 )
-from pegel_broker.log.segments.start_marker import mark_start, marked_offset, marker_name
+from pegel_broker.log.segments.start_marker import (
+    mark_start,
+    mark_trim,
+    marked_offset,
+    marker_name,
+    trimmed_offset,
+)
 
 _log = logging.getLogger("pegel.broker")
 
@@ -70,8 +76,8 @@ _log = logging.getLogger("pegel.broker")
 # place too.
 _SWAPPED = (*INDEX_SUFFIXES, LOG_SUFFIX)
 _LEFTOVERS = (".tmp", ".deleted", CLEANED_SUFFIX)
-# The key of the start markers in the result of ``_tidy_directory``.
-_MARKERS = "markers"
+# The keys of the start markers and trim markers in the result of ``_tidy_directory``.
+_MARKERS, _TRIMS = "markers", "trims"
 
 
 class LoadOptions(NamedTuple):
@@ -133,6 +139,7 @@ class LoadedLog:
     transactions_known_from: int | None = None
     gaps: bool = False
     was_cut: bool = False  # whether loading has removed an invalid end
+    saved_start_offset: int = 0
 
 
 def load_log(
@@ -154,6 +161,7 @@ def load_log(
     yield from finish_swaps(disk, folder)
     loader = _Loader(disk, folder, options, progress, journaled)
     last, end = yield from loader.scan()
+    was_cut = loader.was_cut
     if (restored_end := journaled.append_missing(disk, last.path(), end)) > end:
         offsets = f"{end} to {restored_end - 1}"
         _log.info(Event("journal_replayed", dir=folder, offsets=offsets))
@@ -161,7 +169,7 @@ def load_log(
         yield from loader.scan()
     loaded = yield from loader.finish()
     loaded.transactions_known_from = int(mark) if mark and mark.isdigit() else None
-    loaded.gaps = mark is not None
+    loaded.gaps, loaded.was_cut = mark is not None, was_cut
     return loaded
 
 
@@ -192,9 +200,9 @@ def start_empty(
     folder = segments[0].folder
     for name in disk.list_directory(folder):
         is_snapshot = name.endswith(SNAPSHOT_SUFFIX) and parse_segment_name(name) is not None
-        if is_snapshot or marked_offset(name) is not None:
+        if is_snapshot or marked_offset(name) is not None or trimmed_offset(name) is not None:
             disk.remove(f"{folder}/{name}")
-    yield [DirectoryEntries(folder)]  # The old start marker must not outlive the first segment.
+    yield [DirectoryEntries(folder)]  # The old markers must not outlive the first segment.
     for segment in reversed(segments):
         remove_segment_files(disk, segment)
     fresh = Segment(folder, offset, now_ms)
@@ -276,9 +284,10 @@ class _Loader:
         self._snapshots = files[SNAPSHOT_SUFFIX]
         self._markers = files[_MARKERS]
         self._has_aborted = {*files[TRANSACTION_INDEX_SUFFIX], *files[TRANSACTION_CHECKSUM_SUFFIX]}
-        self._log_start_offset = max(options.log_start_offset, bases[0])
+        self._trimmed = max(files[_TRIMS], default=0)
+        self._log_start_offset = max(options.log_start_offset, self._trimmed, bases[0])
         self._log_end_offset = 0
-        self._was_cut = False
+        self.was_cut = False
         # How many bytes of the last segment were indexed during loading, because its index files
         # did not cover them.
         self._indexed_bytes = 0
@@ -322,6 +331,8 @@ class _Loader:
                 yield from self._sync_again(self._segments[-1])
             if self._markers != [first]:
                 mark_start(self._disk, self._folder, first, replaces=self._markers)
+            if start > max(first, self._trimmed):
+                mark_trim(self._disk, self._folder, start)
         end = contents.log_end_offset
         self._epochs.dirty = self._epochs.entries() != self._stored_epochs
         return LoadedLog(
@@ -332,7 +343,7 @@ class _Loader:
             high_watermark=max(start, min(options.high_watermark, end)),
             cleaned_offset=options.cleaned_offset,
             epochs=self._epochs,
-            was_cut=self._was_cut,
+            saved_start_offset=max(options.log_start_offset, contents.segments[0].base_offset),
         )
 
     def _ends_early(self, evidence: str) -> CorruptLogError:
@@ -351,6 +362,8 @@ class _Loader:
         for name in self._disk.list_directory(self._folder):
             if (marked := marked_offset(name)) is not None:
                 files[_MARKERS].append(marked)
+            elif (trimmed := trimmed_offset(name)) is not None:
+                files[_TRIMS].append(trimmed)
             elif name.endswith(_LEFTOVERS) and is_log_file(name):
                 remove_leftover(self._disk, f"{self._folder}/{name}")
             elif parsed := parse_segment_name(name):
@@ -372,7 +385,7 @@ class _Loader:
         """Raise CorruptLogError if the segment that the start marker names has vanished."""
         first = self._segments[0].base_offset
         marked = max(self._markers, default=first)
-        if first > max(marked, self._options.log_start_offset):
+        if first > max(marked, self._options.log_start_offset, self._trimmed):
             raise CorruptLogError(
                 Segment(self._folder, marked, 0).path(),
                 0,
@@ -639,7 +652,7 @@ class _Loader:
             remove_segment_files(self._disk, later)
         del self._segments[number + 1 :]
         file.truncate(end.position)
-        self._was_cut = True
+        self.was_cut = True
         segment.size = segment.written = end.position
         return True
 

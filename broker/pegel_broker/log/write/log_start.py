@@ -30,7 +30,7 @@ from pegel_broker.log.segments.segment import (
     remove_segment_files,
     remove_snapshots,
 )
-from pegel_broker.log.segments.start_marker import mark_start
+from pegel_broker.log.segments.start_marker import mark_start, mark_trim
 from pegel_broker.log.state import LogState
 from pegel_broker.log.write.writing import LogWriter
 
@@ -66,6 +66,35 @@ class LogStart:
         if offset > self._state.log_start_offset:
             self._raise_start(offset)
             self.remove_below_start()
+
+    def save(self, done: Callable[[], None]) -> None:
+        """Make the log start offset durable in the checkpoint and the trim marker; call ``done``.
+
+        The marker is not written while the log is being replaced by an empty one.
+        """
+        state, disk = self._state, self._directory.disk
+        offset = state.log_start_offset
+
+        def is_same_log() -> bool:
+            is_emptied = state.truncation is not None and state.truncation.fully
+            return not state.deleted and not is_emptied and offset <= state.log_start_offset
+
+        def mark() -> Phases[None]:
+            # A new log may have no folder yet. Its next start then writes the marker.
+            if is_same_log() and disk.exists(state.folder):
+                mark_trim(disk, state.folder, offset)
+                yield [DirectoryEntries(state.folder)]
+
+        def marked(_result: None) -> None:
+            self._checkpoints.mark(LOG_START_FILE)
+            self._checkpoints.when_written(saved)
+
+        def saved() -> None:
+            if is_same_log():
+                state.saved_start_offset = max(state.saved_start_offset, offset)
+            done()
+
+        self._directory.run_phases(state.folder, mark, marked, makes_room=True)
 
     def on_deleted(self) -> None:
         self._on_log_start = ignore

@@ -37,18 +37,17 @@ class RecordDeletion:
         self._authority = authority
         # The replicas for which a DeleteRecords request is waiting.
         self._waited_for: dict[LocalReplica, None] = {}
-        # The log start offset before each deletion that is not checkpointed yet, oldest first.
-        self._former_starts: dict[LocalReplica, list[int]] = {}
 
     def delete_records(
         self, topic: str, partition: int, offset: int, timeout_ms: int
     ) -> DeleteRecordsResult | asyncio.Future[DeleteRecordsResult]:
         """Delete records below ``offset``; -1 means the high watermark.
 
-        Returns a future if some replicas have yet to delete the records. Replicas on dead brokers
-        are not waited for: they adopt the leader's log start offset when they return. As in Kafka,
-        segments that lie wholly below the offset are deleted at once, whereas in the segment that
-        contains the offset, the earlier records are only hidden.
+        Returns a future if some replicas have yet to delete the records. A replica on a dead
+        broker is waited for only if it could be elected. Any other one adopts the leader's log
+        start offset before it joins the ISR. As in Kafka, segments that lie wholly below the offset
+        are deleted at once, whereas in the segment that contains the offset, the earlier records
+        are only hidden.
         """
         replica = self._partitions.get(topic, partition)
         if replica is None:
@@ -82,8 +81,8 @@ class RecordDeletion:
                 )
             )
             replica.announce_log_start()
-            self._former_starts.setdefault(replica, []).append(before)
-            log.checkpoints.when_written(partial(self._on_saved, replica))
+        if offset > log.state.saved_start_offset:
+            log.save_log_start(partial(self._on_saved, replica))
         reached = self._low_watermark(replica)
         if reached >= offset:
             return DeleteRecordsResult(ErrorCode.NONE, reached)
@@ -93,11 +92,7 @@ class RecordDeletion:
         return operation.future
 
     def _on_saved(self, replica: LocalReplica) -> None:
-        """Note that a crash of this broker no longer undoes the replica's oldest deletion."""
-        starts = self._former_starts[replica]
-        del starts[0]
-        if not starts:
-            del self._former_starts[replica]
+        """Note that a crash of this broker no longer undoes a deletion."""
         if isinstance(replica.core.state, Leader):
             self.on_progress(replica)
 
@@ -105,8 +100,8 @@ class RecordDeletion:
         """Check a waiting request again, because a follower has deleted records or is gone."""
         replica.on_low_watermark(self._low_watermark(replica))
 
-    def on_brokers_changed(self) -> None:
-        """Stop waiting for replicas on dead brokers."""
+    def on_metadata(self) -> None:
+        """Stop waiting for replicas on dead brokers that can no longer be elected."""
         for replica in list(self._waited_for):
             if replica.delayed_delete_records and isinstance(replica.core.state, Leader):
                 self.on_progress(replica)
@@ -114,12 +109,14 @@ class RecordDeletion:
                 del self._waited_for[replica]
 
     def _low_watermark(self, replica: LocalReplica) -> int:
-        """The smallest log start offset of the leader's disk and of followers on live brokers."""
+        """The smallest log start offset on the disks of live and of electable replicas."""
         state = replica.core.state
         assert isinstance(state, Leader)
-        starts = [replica.log.log_start_offset, *self._former_starts.get(replica, ())]
+        known = self._metadata.image.partition(*replica.key)
+        electable = () if known is None else known.isr + known.elr + known.last_known_elr
+        starts = [replica.log.state.saved_start_offset]
         for replica_id, progress in state.followers.items():
             broker = self._metadata.image.brokers.get(replica_id)
-            if broker is not None and not broker.fenced:
+            if broker is not None and (not broker.fenced or replica_id in electable):
                 starts.append(progress.log_start_offset)
         return min(starts)

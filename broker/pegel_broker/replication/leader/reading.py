@@ -348,6 +348,7 @@ class FollowerReader(FetchReader):
     def _acknowledge(self, item: FetchItem, replica: LocalReplica, *, in_sync: bool) -> None:
         """Record that the follower has all records from its log start to its stored offset."""
         context, plan, core = self._context, self.plan, replica.core
+        core.log_start_offset = replica.log.state.log_start_offset
         error = core.on_fetch(
             self.now,
             plan.replica_id,

@@ -38,6 +38,7 @@ def log_ends(partitions: LocalReplicas, wanted: Iterable[Wanted]) -> tuple[LogEn
                     high_watermark=replica.core.high_watermark,
                     has_lost_nothing=log.has_lost_nothing,
                     recent_epochs=tuple(log.epochs.entries()[-RECENT_EPOCHS:]),
+                    start_offset=log.log_start_offset,
                 )
             )
     return tuple(found)
