@@ -24,12 +24,14 @@ from dev.simulation.cluster import (
 from dev.simulation.cluster.cluster import CLIENT_PORT, CONTROLLER_PORT
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite, is_ready
 from dev.simulation.cluster.lifecycle import run_scenario
+from dev.simulation.cluster.lost_directories import directories_lack_records
 from dev.simulation.cluster.site_faults import give_votes_back, recover_quorum
 from pegel import TopicPartition
 from pegel.runtime import Network
 
 # Of so many seeds in a row, one runs each disaster.
 PERIOD = 50
+LOST_DIRECTORIES = "lost-directories"
 # Seconds within which a node is called after the network is repaired.
 CALLED_WITHIN = 3.0
 PROBE_INTERVAL = 0.15
@@ -259,6 +261,7 @@ DISASTERS: dict[str, tuple[int, Callable[[DisasterSite], None]]] = {
     "journal-new-replica": (3, journal_faults.replica_is_made_again),
     "journal-damaged": (3, journal_faults.journals_are_damaged),
     "journal-other-release": (1, journal_faults.another_release_runs),
+    LOST_DIRECTORIES: (3, directories_lack_records),
 }
 
 

@@ -123,6 +123,11 @@ class SimDisk(DiskWithHabits):
         self.between_runs()
         self.boot(boot_id)
 
+    def drop_volume(self) -> None:
+        """Lose the page cache and mount the file system again, while the host keeps running."""
+        self.lose_power(self.read_file(BOOT_ID_PATH).decode())
+        self.mounts += 1
+
     def _torn_sectors(self) -> dict[str, tuple[int, bytes]]:
         """For some files: a later sector that reached the disk although earlier ones did not."""
         found = {}

@@ -22,7 +22,7 @@ from dev.simulation.cluster.compacted_table import (
 )
 from dev.simulation.cluster.controller_faults import ChangeVoters, keep_voters
 from dev.simulation.cluster.device_faults import LostDisk, RestoredDisk
-from dev.simulation.cluster.disasters import disaster_of, run_disaster
+from dev.simulation.cluster.disasters import LOST_DIRECTORIES, disaster_of, run_disaster
 from dev.simulation.cluster.epochs import Group, has_epochs
 from dev.simulation.cluster.expiring_topic import create_expiring, write_expiring
 from dev.simulation.cluster.faults import Fault
@@ -44,6 +44,7 @@ from dev.simulation.cluster.plan import (
     BREAKAGES,
     FAULTS_FOR,
     FAULTS_FROM,
+    POWER_CUT_SEEDS,
     break_for_ever,
     draw_faults,
     draw_shape,
@@ -412,6 +413,8 @@ def simulate(
             report.violations += run_applications(seed)
         if (disaster := disaster_of(seed)) is not None:
             report.violations += run_disaster(disaster, seed)
+        if seed in POWER_CUT_SEEDS and disaster != LOST_DIRECTORIES:
+            report.violations += run_disaster(LOST_DIRECTORIES, seed)
     report.took = time.process_time() - began
     return report
 
