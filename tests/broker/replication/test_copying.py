@@ -7,6 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from dev.support.logs import NOW, TOPIC_ID, Harness, drain, settle
+from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import EpochEndOffset, PartitionData
 from pegel.protocol.record_batch import encode_batch
@@ -191,7 +192,8 @@ async def test_a_repeated_response_counts_only_for_its_offsets():
             assert follower.log.log_start_offset == 0
         follower.receive(asked=5, records=batches(5, 6), log_start_offset=5)
         assert (follower.log.log_start_offset, follower.log.log_end_offset) == (3, 6)
-        assert follower.is_fetched_next()
+        assert not follower.is_fetched_next()  # The leader hears only of a saved start offset.
+        await until(follower.is_fetched_next)
 
 
 @pytest.mark.parametrize("epoch", [3, EPOCH_STEP], ids=["usually", "after a recovery"])
@@ -214,7 +216,7 @@ async def test_a_log_is_cut_where_it_leaves_the_leaders(epoch, response, start, 
         assert (follower.log.log_start_offset, follower.log.log_end_offset) == (start, end)
         follower.replica.on_truncated.assert_called_once_with(6, restarted=start > 0)
         assert follower.stats.high_watermark_backwards == (end == 0)
-        assert len(follower.logs.set_aside()) == (epoch == EPOCH_STEP)
+        assert len(follower.logs.set_aside()) == (epoch == EPOCH_STEP or end < 3)
         assert follower.is_fetched_next()
 
 

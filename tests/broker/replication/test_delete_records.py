@@ -61,6 +61,12 @@ async def test_a_hung_follower_causes_a_timeout_and_a_dead_one_does_not() -> Non
         assert not waiting.done()
         replicas.commit([r.BrokerFencedRecord(3, replicas.members[3].epoch, "killed")])
         replicas.tell(1)
+        await turns()
+        assert not waiting.done(), "it could still be elected"
+        old = replicas.image.partition(TOPIC, 0)
+        epochs = old.leader_epoch, old.partition_epoch + 1
+        replicas.commit([r.PartitionChangeRecord(TOPIC_ID, 0, (1, 2), (), (), 1, *epochs)])
+        replicas.tell(1)
         assert await waiting == DeleteRecordsResult(ErrorCode.NONE, 5)
         # It returns, and applies the leader's log start offset before it rejoins the ISR.
         await replicas.restart(3)

@@ -80,7 +80,9 @@ async def test_a_log_without_records_reports_the_epoch_it_knows() -> None:
         one.log.delete_records_before(1)
         replicas.elect(-1, ())
         replicas.tell()
-        assert _ends(replicas, 1, 1) == (LogEnd(TOPIC_ID, 0, 1, 0, 1, latest_epoch=0),)
+        assert _ends(replicas, 1, 1) == (
+            LogEnd(TOPIC_ID, 0, 1, 0, 1, latest_epoch=0, start_offset=1),
+        )
 
 
 async def test_a_log_with_unwritten_records_is_asked_again() -> None:

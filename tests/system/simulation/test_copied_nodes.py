@@ -8,6 +8,7 @@ import pytest
 
 from dev.simulation.cluster.device_faults import RAFT
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
+from dev.simulation.cluster.disasters import LOST_DIRECTORIES, run_disaster
 
 
 @contextmanager
@@ -274,3 +275,9 @@ def test_a_copy_of_the_metadata_restores_the_quorum_after_two_disks_are_lost():
         site.nodes[2].replace_disk()
         site.switch_on(1, 2)
         _assert_whole(site)
+
+
+@pytest.mark.ci
+def test_directories_that_lack_records_overrule_nobody():
+    for seed in range(6):
+        assert not run_disaster(LOST_DIRECTORIES, seed)
