@@ -95,12 +95,13 @@ def test_logs_of_an_unknown_owner_are_not_adopted(disk):
 def test_no_change_of_a_checkpoint_moves_an_offset_up(disk):
     checkpoint(disk, files.HIGH_WATERMARK_FILE, t=4, u=4)
     checkpoint(disk, files.LOG_START_FILE, t=1)
+    start(disk)  # This copies the offset to the trim marker.
     path = f"/logs/{files.LOG_START_FILE}"
     for content in filter(None, damaged_versions(disk.read_file(path), bits=range(8))):
         disk.write_file(path, content)
         opened = start(disk)
         starts = [log.loaded.log_start_offset for log in opened.logs]
-        assert starts == ([0, 0] if opened.ignored else [1, 0]), content
+        assert starts == [1, 0], content
 
 
 def test_unreadable_recovery_points_are_not_taken_for_empty_ones(disk):
