@@ -154,7 +154,8 @@ def _footprint(bench: Bench, spec: ProduceLoad) -> None:
 
 
 # Like Pegel, Kafka then frees the pages of a deleted topic before the next measurement.
-_BOTH = Plan(None, ("kafka",), 3, {}, {"log.segment.delete.delay.ms": "1000"}, DEFAULT_HEAP)
+_FREES_PAGES = {"log.segment.delete.delay.ms": "1000"}
+_BOTH = Plan(None, ("kafka",), 3, {}, _FREES_PAGES, DEFAULT_HEAP, no_sync=True)
 # By default, 15 s of an idle broker's work would count as compaction, and so would
 # clearing a buffer of 128 MiB for each small partition.
 _PROMPT_CLEANER = {"log.cleaner.backoff.ms": "200", "log.cleaner.dedupe.buffer.size": str(8 << 20)}
