@@ -41,6 +41,7 @@ class ConnectionFailedError(PegelError):
     """
 
     shut_out = False
+    _is_wrong_port = False  # a known service that is no broker has answered
     _attempts = ""  # if no broker answered: which ones were tried, and the last error
     default_code = ErrorCode.NETWORK_EXCEPTION
     default_retriable = True
@@ -53,6 +54,17 @@ class NoTokenError(ConnectionFailedError):
 def is_shut_out(error: BaseException) -> bool:
     """Whether the error means that the broker closed the connection at the first request."""
     return isinstance(error, ConnectionFailedError) and error.shut_out
+
+
+def hides_refusal(error: BaseException, last: BaseException | None) -> bool:
+    """Whether ``error`` is only about a wrong port, while ``last`` is a broker's refusal."""
+    return (
+        isinstance(error, ConnectionFailedError)
+        and error._is_wrong_port
+        and isinstance(last, ConnectionFailedError)
+        and last.shut_out
+        and not last._is_wrong_port
+    )
 
 
 class RequestTimeoutError(PegelError):
@@ -82,6 +94,8 @@ def is_better_reason(
     second, and the last half of a short call, only an error from a broker counts: a retry that
     merely ran out of time says nothing about the cause.
     """
+    if hides_refusal(error, last):
+        return False
     enough = max(timeout / 10, min(timeout / 2, 1.0))
     return last is None or left > enough or isinstance(error, BrokerError)
 

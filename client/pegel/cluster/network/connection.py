@@ -269,7 +269,7 @@ class Connection:
                 stranger = ConnectionFailedError(
                     f"{write_address(host, port)} {connection.stranger}"
                 )
-                stranger.shut_out = True
+                stranger.shut_out = stranger._is_wrong_port = True
                 raise stranger from None
             raise
         except HandshakeError as error:

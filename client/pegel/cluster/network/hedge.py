@@ -15,6 +15,7 @@ from pegel.errors import (
     EncryptionError,
     PegelError,
     UnsupportedVersionError,
+    hides_refusal,
     is_shut_out,
 )
 from pegel.runtime.timeouts import retrieve
@@ -75,7 +76,8 @@ async def ask_hedged(
                 elif isinstance(error, AuthenticationError):
                     raise error  # all brokers have the same users, so the others would agree
                 failed[endpoint] = not isinstance(error, PegelError) or error.retriable
-                last_error = error
+                if not hides_refusal(error, last_error):
+                    last_error = error
                 shut_out &= is_shut_out(error)
                 too_old &= isinstance(error, UnsupportedVersionError)
             if not done and not left:

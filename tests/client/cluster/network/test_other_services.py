@@ -53,6 +53,19 @@ async def test_a_wrong_port_beside_a_broker_does_no_harm() -> None:
                         await call(client)
 
 
+@pytest.mark.parametrize("order", [1, -1])
+async def test_a_wrong_port_does_not_hide_a_missing_login(order: int) -> None:
+    """With one broker, the default addresses of the commands include the node's other ports."""
+    async with running_node(pages=True, users="alice:secret") as node:
+        own = node.node.addresses
+        addresses = [f"{host}:{port}" for host, port in (own.client, own.controller, own.http)]
+        for call in _CALLS.values():
+            async with AsyncClient(",".join(addresses[::order])) as client:
+                with pytest.raises(ConnectionFailedError, match="closed the connection"):
+                    async with asyncio.timeout(_PATIENCE):
+                        await call(client)
+
+
 async def test_a_server_that_disconnects_and_then_hangs_delays_nobody() -> None:
     class Moody(asyncio.Protocol):
         """Closes the connection after the first bytes, unless they are few."""
