@@ -14,6 +14,7 @@ from pegel_broker.local_cluster.layout import (
     AUTHORITY_FILE,
     FIRST_PORT,
     PASSWORD_FILE,
+    PROMETHEUS,
     TOKEN_FILE,
     USERS_FILE,
     Layout,
@@ -76,7 +77,8 @@ def lines(
         file = shlex.quote(str(password))
         found.append(f"log in: export PEGEL_USER={ADMIN} PEGEL_PASSWORD_FILE={file}")
     metrics = (f"http{'s' * encrypts}://{node['http']}/metrics" for node in nodes)
-    token = f" (bearer token in {directory / TOKEN_FILE})" * (
+    right = f"; it needs `pegel rights allow {PROMETHEUS} describe --cluster`" * layout.rights
+    token = f" (bearer token in {directory / TOKEN_FILE}{right})" * (
         logs_in and (directory / TOKEN_FILE).exists()
     )
     found.append(f"metrics: {' '.join(metrics)}{token}")

@@ -31,6 +31,16 @@ def test_the_metrics_of_every_node_are_named(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.parametrize("rights", [False, True])
+def test_with_acls_the_right_that_the_token_needs_is_named(tmp_path: Path, rights: bool) -> None:
+    (tmp_path / "users").touch()
+    (tmp_path / "prometheus.token").touch()
+    layout = Layout("c", LAYOUT.nodes, rights=rights)
+    metrics = lines(layout, tmp_path, [{"id": 1, "http": "127.0.0.1:9094"}], "", 0.5)[-1]
+    assert f"bearer token in {tmp_path}/prometheus.token" in metrics
+    assert ("`pegel rights allow prometheus describe --cluster`" in metrics) == rights
+
+
 def test_a_cluster_without_tls_prints_only_its_address(tmp_path: Path) -> None:
     assert _said(tmp_path) == ["see it in a browser: http://127.0.0.1:9095/"]
     assert _said(tmp_path, page="") == ["see it in a browser: http://127.0.0.1:9094/"]
