@@ -60,6 +60,7 @@ _OPEN_TO_ALL = (
     "there is no authentication, so anyone who can reach the advertised ports can read, write and "
     "delete everything; to require a password, start a new cluster with --sasl"
 )
+_NOT_SYNCED = "with --no-sync, a power cut can lose acknowledged records"
 _LOCAL_AGAIN = "the last start had --advertise, but this time only this machine can connect"
 
 
@@ -212,7 +213,10 @@ def up(
     from pegel_broker.node.run import run_node  # noqa: F401 (imported once, before the forks)
 
     if no_sync:
+        if "write.caching" in dict(map(key_and_value, settings)):
+            raise click.UsageError("--no-sync means write.caching=true: leave it or --set out")
         settings = ("write.caching=true", *settings)
+        click.echo(f"pegel up: {_NOT_SYNCED}", err=True)
     settings = with_registry(settings, schema_registry)
     declared = declaring(topics, dict(map(key_and_value, settings)))
     settings = (*settings, *(f"{key}={value}" for key, value in declared.items()))

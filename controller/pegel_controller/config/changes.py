@@ -6,6 +6,7 @@ import difflib
 import re
 from collections.abc import Mapping
 
+from pegel_controller.config.broker_keys import BROKER_CONFIGS
 from pegel_controller.config.group_keys import GROUP_CONFIGS
 from pegel_controller.config.keys import Effect, InvalidConfigError, parse, recover
 from pegel_controller.config.listener_keys import NOT_OF_A_LISTENER, PREFIX, broker_key
@@ -84,7 +85,7 @@ def _check_lags(configs: Mapping[str, str]) -> None:
 
 def validate_broker_configs(configs: Mapping[str, str], *, of_all: bool = False) -> None:
     """Unknown names are accepted, as in Kafka, where plug-ins keep their configs this way.
-    The names of a topic's, a group's or a client's settings are refused.
+    The names of a topic's, a group's or a client's settings are refused, and so are typos.
 
     `of_all`: the configs are for all brokers.
     """
@@ -108,6 +109,8 @@ def validate_broker_configs(configs: Mapping[str, str], *, of_all: bool = False)
             raise InvalidConfigError(f"{name}: {NOT_OF_A_LISTENER}")
         elif advice := misplaced_setting(name):
             raise InvalidConfigError(f"Brokers have no setting {name}: {advice}")
+        elif close := difflib.get_close_matches(name, BROKER_CONFIGS, 1, 0.85):
+            raise InvalidConfigError(f"Brokers have no setting {name}: did you mean {close[0]}?")
 
 
 def misplaced_setting(name: str) -> str:

@@ -56,8 +56,9 @@ separated by commas. Setting names must match exactly.
   accepted, and any other is rejected with the reason.
 
 If neither Pegel nor Kafka knows a setting, it can still be set with 2 and 3: it is stored, but its
-value is never shown. Kafka does the same, because plug-ins may read such settings. In a properties
-file, unknown settings are rejected, because most are typos.
+value is never shown. Kafka does the same, because plug-ins may read such settings. But a name that
+is very close to a known one is refused. In a properties file, all unknown settings are rejected,
+because most are typos.
 """
 
 _TOPICS = """
