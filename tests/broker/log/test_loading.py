@@ -54,7 +54,7 @@ def segments_on(disk: MemoryDisk) -> dict[int, bytes]:
 
 def load(disk: MemoryDisk, *, clean: bool = False, **options) -> LoadedLog:
     load_options = LoadOptions(clean, now_ms=NOW, **options)
-    nothing = JournaledBatches(FOLDER, b"", (), was_kept=False)
+    nothing = JournaledBatches(FOLDER, b"", (), was_kept=False, report=pytest.fail)
     phases = load_log(disk, FOLDER, load_options, LoadProgress(), nothing)
     [loaded] = run_all(disk, [phases])
     found = {

@@ -630,8 +630,8 @@ class _Loader:
         # gap in a copy is no torn write: the segments after it may be the only current ones.
         is_copied_end = options.may_end_early and end.cut_short and following is None
         is_copied_gap = options.is_copy and (end.problem is None or end.cut_short) and valid_after
-        # Whatever has torn the end, the replay restores it if the journal has all that counts.
-        restorable = self._journaled.reach(next_offset)
+        # Whatever has cut the file short, the replay restores it if the journal has enough.
+        restorable = self._journaled.reach(next_offset) if end.cut_short else next_offset
         is_journaled = restorable >= max(next_offset + 1, options.reached) and not options.clean
         if not ((is_copied_end or is_journaled) and not valid_after) and recovery.is_damage(
             next_offset=next_offset,
