@@ -174,7 +174,9 @@ def damage_every_file(end: End, stride: int = 1) -> list[Tally]:
             tally = tallies.setdefault(title, Tally(title))
             size = len(origin.files[path].data)
             last = path == max(p for p in origin.files if p.endswith(".log"))
-            for point in range(0, 2 * size + 1, stride):
+            # A journal is large, and consists mostly of padding.
+            step = 23 * stride if name.startswith("journal.") else stride
+            for point in range(0, 2 * size + 1, step):
                 if not POINTS.wanted(f"{path} at {point}"):
                     continue
                 disk = origin.copy()

@@ -55,6 +55,7 @@ def replica(number: int) -> LocalReplica:
     log = SimpleNamespace(
         log_end_offset=0,
         log_start_offset=0,
+        saved_start_offset=0,
         stored_offset=0,
         is_stored=True,
         is_about_to_be_stored=False,
