@@ -32,7 +32,7 @@ def read(client: Any, topic: str, count: int) -> list[Any]:
 
 
 def test_a_record_is_read_as_it_was_written(client: Any, new_topic: New) -> None:
-    topic = new_topic(3)
+    topic = new_topic(3, retention_ms=-1)  # the timestamp is old
     headers = (("a", b"1"), ("a", None), ("b", b""))
     where = client.send(topic, b"value", key=b"key", headers=headers, timestamp=1_700_000_000_000)
     assert where == (topic, (murmur2(b"key") & 0x7FFFFFFF) % 3, 0, 1_700_000_000_000)
@@ -87,7 +87,7 @@ def test_no_error_of_send_soon_is_lost(client: Any, new_topic: New) -> None:
 
 
 def test_seeking_pausing_and_lag(client: Any, new_topic: New) -> None:
-    topic = new_topic(2)
+    topic = new_topic(2, retention_ms=-1)  # the timestamps are old
     for p in (0, 1):
         client.send_many(
             topic,
