@@ -82,7 +82,7 @@ def config(values: Mapping[str, int | str] | None = None, **settings: int | str)
     return LogConfig.from_values({**(values or {}), **merged})
 
 
-# For tests of what segments guarantee without the journal.
+# A config without syncs, for tests in which only the segments, and no journal, hold the records.
 CACHING = config(write_caching=True)
 
 

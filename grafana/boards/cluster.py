@@ -39,7 +39,7 @@ _ERRORS = f'pegel_request_errors_total{{{N},error!="GROUP_ID_NOT_FOUND"}}'
 
 
 def _quantiles(buckets: str, *further: float, name: str = "") -> Iterator[Query]:
-    """The median, the 99th percentile and ``further`` quantiles of a histogram."""
+    """Yield a query for the median, the 99th percentile, and each ``further`` quantile."""
     for quantile in 0.5, 0.99, *further:
         yield q(
             f"histogram_quantile({quantile}, sum by (le) (rate({buckets}{RATE})))",

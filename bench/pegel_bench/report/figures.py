@@ -67,7 +67,6 @@ def _cpu_for_each(what: str) -> Figure:
 
 # In every ack mode, the clock of a rate runs until the replicas have the records.
 MEGABYTES = Figure("mb_per_s", "", "MB/s", less_is_better=False)
-# Only programs get this one, and only with acks=1: it is an older name of MEGABYTES.
 # Until the last response. With acks=1, a cluster can keep that rate up only for a while.
 _ACKNOWLEDGED_RATE = Figure("acknowledged_mb_per_s", "acked", "MB/s", less_is_better=False)
 RECORDS = _rate("records_per_s", "records/s")

@@ -42,7 +42,7 @@ def on_start(disk: Disk, log_dir: str, own: UUID) -> tuple[UUID, ...]:
 
 
 def is_lost(disk: Disk, log_dir: str, *, is_expected: bool) -> bool:
-    """Whether the file is unreadable, or missing although it ``is_expected``.
+    """Whether the list of incarnations is unreadable, or is missing although it should exist.
 
     The directory may then be an old copy.
     """

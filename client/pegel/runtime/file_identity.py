@@ -26,7 +26,7 @@ def file_identity(path: str) -> str:
 
 
 def mount_id(path: str) -> str:
-    """Return an id that no other mount has until the host restarts, or "" before Linux 6.8.
+    """Return the id of the mount of ``path``, unique within one boot; "" before Linux 6.8.
 
     The older kind of mount id is of no use, because the next mount gets the same one.
     """

@@ -22,7 +22,7 @@ GONE = (FileNotFoundError, NotADirectoryError, IsADirectoryError, PermissionErro
 
 
 async def load_settled(load: Callable[[], T]) -> T:
-    """Run ``load`` on a thread, and after a pause once more if it raises ValueError."""
+    """Run ``load`` on a thread. If it raises ValueError, wait a moment and try once more."""
     try:
         return await in_thread(load)
     except ValueError:

@@ -50,7 +50,7 @@ class ScramError(ValueError):
 
 
 class WrongProofError(ScramError):
-    """The messages are in order, but the user is unknown or the password is wrong."""
+    """The messages are well-formed, but the user is unknown or the password is wrong."""
 
     def __init__(self) -> None:
         super().__init__("unknown user or wrong password")

@@ -26,7 +26,7 @@ from pegel_controller.metadata.replication_defaults import (
 
 @dataclass(frozen=True, slots=True)
 class Defaults:
-    """The settings for replication that count in the cluster.
+    """The replication settings that are in effect for the whole cluster.
 
     ``files`` has those in the properties files of this controller and of the registered brokers.
     Where they differ, the highest value counts, because that is the safest.

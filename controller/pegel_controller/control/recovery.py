@@ -199,7 +199,7 @@ class Recoveries:
 
         def rank(replica: int) -> tuple[int, ...]:
             if (end := ends.get(replica)) is not None:
-                # Of two equally long logs, the one that begins later knows of more deletions.
+                # If two logs end alike, prefer the higher start offset: it undoes no deletion.
                 is_stale = _is_stale(state, end, ends.values())
                 return 0, is_stale, -end.last_epoch, -end.end_offset, -end.start_offset
             return 1, replica not in state.last_known_elr[:1], replica in state.adding

@@ -78,7 +78,7 @@ def _cut_power(site: DisasterSite) -> None:
 
 
 def _log_end(site: DisasterSite, n: int) -> int:
-    """Start node ``n`` alone, and return the end with which it loads the topic's log."""
+    """Start node ``n`` alone, and return its log end offset once the log is loaded."""
     site.switch_on(n)
     site.wait(1.0)
     node = site.nodes[n].node

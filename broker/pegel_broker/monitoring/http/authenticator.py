@@ -44,7 +44,9 @@ def new_authenticator(
     components: Callable[[], NodeComponents],
     issuer: Issuer | None,
 ) -> HttpAuthenticator | None:
-    """None if the pages never need a login. ``components`` returns the current ones.
+    """Return what checks logins to the HTTP pages, or None if the pages never need a login.
+
+    ``components`` returns the parts of the node that are running now.
 
     Raises:
         NodeConfigError: the token file cannot be used.

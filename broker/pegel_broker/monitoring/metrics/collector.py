@@ -168,9 +168,9 @@ def _process(node: NodeComponents) -> Iterator[Reading]:
     yield one(d.start_time, process_stats.started_at)
     yield one(d.loop_lag, process_stats.lag)
     yield one(d.loop_busy, process_stats.busy_seconds())
-    limit = memory_limit()
-    is_limited = limit is not None and 0 < limit < _UNLIMITED_BYTES
-    yield d.memory_limit, [(_EMPTY, (limit or 0) // config.memory_shared_by)] if is_limited else []
+    limit = memory_limit() or 0
+    share = limit // config.memory_shared_by
+    yield d.memory_limit, [(_EMPTY, share)] if 0 < limit < _UNLIMITED_BYTES else []
     replicas_max = -1 if node.replicas is None else config.capacity.replicas_max
     yield d.replica_partitions_max, [(_EMPTY, replicas_max)] if replicas_max >= 0 else []
     dropped = 0 if node.replicas is None else partitions.series_dropped(node.replicas)

@@ -336,7 +336,7 @@ def parse_settings(settings: Iterable[str], hint: str) -> dict[str, str]:
 
 
 def once_each(pairs: Iterable[tuple[str, str]], hint: str) -> dict[str, str]:
-    """Raise click.BadParameter if a setting has two values, of which only one would apply."""
+    """Return the settings as a dict. Raises click.BadParameter if a key has different values."""
     found: dict[str, str] = {}
     for key, value in pairs:
         if found.setdefault(key, value) != value:
