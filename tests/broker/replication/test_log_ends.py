@@ -111,8 +111,8 @@ async def test_a_log_that_is_being_truncated_is_asked_again() -> None:
         replicas.tell()
         assert _ends(replicas, 3, 3) == ()
         three.queues.named("log-write").release()
-        await until(lambda: three.log.truncation is None)
-        assert _ends(replicas, 3, 3) == (LogEnd(TOPIC_ID, 0, 3, 0, 1, latest_epoch=0),)
+        ends = await until(lambda: _ends(replicas, 3, 3))
+        assert ends == (LogEnd(TOPIC_ID, 0, 3, 0, 1, latest_epoch=0),)
 
 
 async def test_a_failed_log_has_no_end() -> None:
