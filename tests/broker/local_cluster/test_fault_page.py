@@ -21,6 +21,7 @@ from pegel.metrics.authenticator import AccessDeniedError, RequestCredentials
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.network import RealNetwork
 from pegel.security.credentials import Scram256
+from pegel_broker.addons.page.faults.load import PARTITION
 from pegel_broker.addons.page.faults.owner import OwnerLogin
 from pegel_broker.addons.page.faults.timeline import failure_timeline
 from pegel_broker.config.node_config import NodeConfig
@@ -58,7 +59,7 @@ def test_the_timeline_starts_with_the_fault_and_ends_with_the_first_write() -> N
         ]
     )
     acknowledged = [1_001, 1_019, 1_050, 1_055, 9_600]
-    steps = failure_timeline(1_000, 1, "try-it", news, acknowledged)
+    steps = failure_timeline(1_000, 1, PARTITION, news, acknowledged)
     assert [(s["what"], s["ms"], s["node"]) for s in steps] == [
         ("pressed", 0, 1),
         ("fenced", 20, 1),
@@ -66,7 +67,7 @@ def test_the_timeline_starts_with_the_fault_and_ends_with_the_first_write() -> N
         ("written", 50, -1),
         ("returned", 8_500, 1),
     ]
-    assert [s["what"] for s in failure_timeline(1_000, 3, "try-it", news, acknowledged)] == [
+    assert [s["what"] for s in failure_timeline(1_000, 3, PARTITION, news, acknowledged)] == [
         "pressed"
     ]
 
@@ -76,7 +77,7 @@ def test_elections_are_timed_until_they_take_effect_and_recovery_is_reported() -
     back."""
     news = tell([_changed(1_023, 1, 2)], heard_ms=9_000)
     news += tell([_changed(12_000, 2, 1)], heard_ms=12_010)
-    steps = failure_timeline(1_000, 1, "try-it", news, [9_050])
+    steps = failure_timeline(1_000, 1, PARTITION, news, [9_050])
     assert [(s["what"], s["ms"], s["node"]) for s in steps] == [
         ("pressed", 0, 1),
         ("elected", 8_000, 2),
@@ -92,11 +93,16 @@ def test_the_timeline_names_the_leader_under_load_and_not_one_of_fifty_others() 
             _changed(1_021, 1, 2),
         ]
     )
-    steps = failure_timeline(1_000, 1, "try-it", news, [])
+    steps = failure_timeline(1_000, 1, PARTITION, news, [])
     assert [(s["what"], s["node"]) for s in steps] == [("pressed", 1), ("elected", 2)]
-    # Among thousands of the same kind it cannot be named.
-    many = tell([_changed(1_020, 1, 3, topic=f"t{n}") for n in range(9)])
-    assert failure_timeline(1_000, 1, "try-it", many, [])[1]["node"] == 3
+
+
+def test_the_timeline_has_an_election_only_if_it_is_that_of_the_partition_under_load() -> None:
+    others = [_changed(1_020, 1, 3, topic=f"try-it-{n}") for n in range(9)]
+    for events, steps in ((others, 1), ([*others, _changed(1_021, 1, 3)], 2)):
+        assert (
+            len(failure_timeline(1_000, 1, PARTITION, tell(events, apart=PARTITION), [])) == steps
+        )
 
 
 @pytest.mark.skipif(not IS_POSSIBLE, reason="sockets have no filters here")

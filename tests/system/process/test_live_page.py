@@ -259,7 +259,7 @@ def test_a_produced_record_appears_at_once(cluster: LocalCluster) -> None:
 
     async def main() -> None:
         async with open_page(f"{cluster.page}#/topics/written", locale="en") as page:
-            async with page.expect_response("**/api/records?*at=now*"):  # from here on
+            async with page.expect_response("**/api/records?*at=oldest*"):  # from here on
                 await page.get_by_label("follow new records").check()
             await page.get_by_text("Write a record").click()
             await page.get_by_role("textbox", name="value").fill(f'{{"a":{large}}}')

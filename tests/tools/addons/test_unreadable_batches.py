@@ -6,7 +6,6 @@ import pegel
 from dev.support.node import running_node
 from dev.support.unreadable_batches import store_around_unreadable
 from pegel.errors import CorruptResponseError
-from pegel_tools.addons.page.browse import read_window
 from pegel_tools.addons.page.search import search
 from pegel_tools.addons.page.search_filter import SearchFilter
 from pegel_tools.addons.queues.dead_letters.letter import Place
@@ -28,7 +27,7 @@ async def test_the_page_and_the_reader_of_dead_letters_name_it():
             await records.at(Place("t", 0, 2))
         assert (await records.at(Place("t", 0, 4))).value == b"4"
         with pytest.raises(CorruptResponseError, match=NAMED):
-            await read_window(client, {pegel.TopicPartition("t", 0): (0, 5)})
+            await search(client, "t", {0: 5}, {0: 0}, 10, SearchFilter(), None, backwards=False)
         wanted = SearchFilter(text=b"lost")
         with pytest.raises(CorruptResponseError, match=NAMED):
             await search(client, "t", {0: 5}, {0: 0}, 10, wanted, None, backwards=False)

@@ -146,7 +146,8 @@ class Explanation:
     """The state of one partition, in words.
 
     ``why`` says which broker leads and since when, ``timeline`` how that came about.
-    ``rebuilds`` says what becomes of the replicas of its brokers that are down.
+    ``rebuilds`` says what becomes of the replicas of its brokers that are down. ``events`` are
+    those that the timeline describes.
     """
 
     topic: str
@@ -156,6 +157,7 @@ class Explanation:
     outlook: Outlook
     timeline: tuple[tuple[int, str], ...]
     rebuilds: tuple[Rebuild, ...] = ()
+    events: tuple[ClusterEvent, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -265,10 +267,8 @@ def explain_partition(
         (e for e in reversed(own) if e.kind == PARTITION_CHANGED and e.old_leader != e.leader), None
     )
     holders = {*partition.replicas, *(b for e in own for b in (*e.isr, *e.old_isr))}
-    timeline = tuple(
-        (e.at_ms, describe_event(e))
-        for e in events
-        if e in own or (e.broker in holders and e.kind != "config changed")
+    related = tuple(
+        e for e in events if e in own or (e.broker in holders and e.kind != "config changed")
     )
     failed = failed_replicas(events).get((topic, partition.partition), {})
     changes = [e for e in own if e.kind == PARTITION_CHANGED]
@@ -296,8 +296,9 @@ def explain_partition(
             repairs=_repairs(partition, damaged or {}),
             topic=topic,
         ),
-        timeline,
+        tuple((e.at_ms, describe_event(e)) for e in related),
         tuple(rebuild for rebuild in rebuilds if rebuild.broker in partition.replicas),
+        related,
     )
 
 

@@ -74,7 +74,7 @@ async def test_records_are_paged_in_both_directions_without_duplicates() -> None
         page = await get(node, "records", topic="t", text="17")
         assert sorted(_places(page)) == [(0, 17), (1, 17)]
         assert page["scanned"] == 60
-        assert (await get(node, "records", topic="t", at="now"))["records"] == []
+        assert page["ends"] == {"0": 30, "1": 30}
 
 
 @pytest.mark.skipif(not Path("/proc/net/if_inet6").exists(), reason="needs IPv6 on Linux")
@@ -256,6 +256,12 @@ async def test_an_offset_reset_has_a_preview() -> None:
             ]
             (found,) = (await get(node, "group", group="g"))["partitions"]
             assert (found["committed"], found["lag"]) == (1, 9)
+            confirmed = {"group": "g", "to": "shift", "value": 2, "execute": True}
+            for _ in range(2):
+                done = await post(node, "reset", **confirmed, offsets=[["t-0", "3"]])
+                assert done["offsets"][0]["after"] == 3
+            refused = await post(node, "reset", **confirmed, offsets=[["other-0", "3"]])
+            assert "preview the reset again" in refused["error"]
         assert [g["group"] for g in (await get(node, "groups"))["groups"]] == ["g"]
         assert "no offsets" in (await post(node, "reset", group="other", to="latest"))["error"]
 

@@ -56,7 +56,7 @@ async def test_the_settings_of_a_topic_need_the_right_to_describe_them():
     async with secured() as (node, client):
         await client.create_topic("t", partitions=1)
         await client.admin.allow("alice", "describe", topic="t")
-        assert set(await get(node, "settings", ALICE, topic="t")) == {"error"}
+        assert set(await get(node, "settings", ALICE, topic="t")) == {"error", "kinds"}
         await client.admin.allow("alice", "describe-configs", topic="t")
         assert (await get(node, "settings", ALICE, topic="t"))["settings"]
 

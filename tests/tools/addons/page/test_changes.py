@@ -7,6 +7,7 @@ import pytest
 
 from pegel import CommittedOffset, TopicPartition
 from pegel.admin.types import ConfigResourceType
+from pegel.errors import PegelError
 from pegel_tools.addons.page import changes
 from pegel_tools.addons.page.arguments import ArgumentError, Arguments
 
@@ -19,9 +20,14 @@ async def shown_and_done(change, given):
     admin = AsyncMock()
     admin.describe_config.return_value = [SimpleNamespace(name="flush.ms", value="1")]
     admin.describe_topic.return_value.partitions = [
-        SimpleNamespace(partition=number, start_offset=start, end_offset=end)
-        for number, (start, end) in enumerate([(2, 9), (0, 1), (None, None)])
+        SimpleNamespace(partition=number, leader=1, start_offset=start, end_offset=end)
+        for number, (start, end) in enumerate([(2, 9), (0, 1), (4, 4)])
     ]
+    if given.get("offline"):
+        vars(admin.describe_topic.return_value.partitions[1]).update(
+            leader=-1, start_offset=None, end_offset=None
+        )
+    admin.topic_settings.return_value = {"t": given.get("policy", "delete")}
     admin.group_offsets.return_value = dict.fromkeys(
         [TP, TopicPartition("other", 0)], CommittedOffset(5)
     )
@@ -34,7 +40,7 @@ async def shown_and_done(change, given):
     for made in admin.method_calls:
         assert made.kwargs.pop("timeout") == changes.TIMEOUT
         if not made.kwargs.pop("validate_only", False) and not made[0].startswith(
-            ("describe", "group")
+            ("describe", "group", "topic_settings")
         ):
             done.append(made)
     return [(before, after) for _, before, after in result["lines"]], done
@@ -68,8 +74,19 @@ async def shown_and_done(change, given):
             call.alter_config(BROKER, "0", {"flush.ms": None}),
         ),
         (changes.grow_topic, {"partitions": 4}, [("3", "4"), ANY], call.grow_topic("t", 4)),
-        (changes.empty_topic, {}, [("8", "0")], call.delete_records({TP: 9, ("t", 1): 1})),
+        (
+            changes.empty_topic,
+            {},
+            [("8", "0")],
+            call.delete_records({TP: 9, ("t", 1): 1, ("t", 2): 4}),
+        ),
         (changes.delete_topic, {}, [("t", None), ("8", None)], call.delete_topic("t")),
+        (
+            changes.delete_topic,
+            {"offline": True},
+            [("t", None), ("7", None), ("1", None)],
+            call.delete_topic("t"),
+        ),
         (changes.delete_group, {}, [("g", None), ("2", None)], call.delete_group("g")),
         (changes.forget_topic, {}, [("5", None)], call.delete_group_offsets("g", [TP])),
     ],
@@ -86,6 +103,7 @@ async def test_a_change_is_shown_first(change, given, shown, done):
         (changes.create_topic, {"partitions": 100_001}),
         (changes.create_topic, {"replicas": -2}),
         (changes.create_topic, {"replicas": 1001}),
+        (changes.create_topic, {"settings": [["retention.ms", ""]]}),
         (changes.alter_topic, {"name": "typo", "value": "2"}),
         (changes.alter_broker, {"broker": -1, "name": "flush.ms", "value": "2"}),
         (changes.alter_broker, {"broker": 2**31, "name": "flush.ms", "value": "2"}),
@@ -97,3 +115,16 @@ async def test_a_change_is_shown_first(change, given, shown, done):
 async def test_a_senseless_change_is_refused(change, given):
     with pytest.raises(ArgumentError):
         await shown_and_done(change, {"settings": []} | given)
+
+
+@pytest.mark.parametrize(
+    ("given", "why"),
+    [
+        ({"offline": True}, "t-1 has no leader"),
+        ({"offline": True, "execute": True}, "t-1 has no leader"),
+        ({"policy": "compact"}, "cleanup.policy=compact"),
+    ],
+)
+async def test_records_are_deleted_only_if_all_of_them_can_be(given, why):
+    with pytest.raises(PegelError, match=why):
+        await shown_and_done(changes.empty_topic, given)

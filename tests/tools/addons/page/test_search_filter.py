@@ -56,6 +56,32 @@ def test_a_field_is_found_however_the_json_is_written(
         assert _found(wanted, wanted.sift(log, None, 0, 3)) == found
 
 
+@pytest.mark.parametrize(
+    ("written", "typed", "is_found"),
+    [
+        ("19.90", "19.9", True),
+        ("19.9", "19.90", True),
+        ("1.99e1", "19.9", True),
+        ("100", "1e2", True),
+        ("100.0", "100", True),
+        ("-0.0", "0", True),
+        ("19.91", "19.9", False),
+        ("-19.9", "19.9", False),
+        ("12345678901234567891", "12345678901234567890", False),
+        ("1e99999999999999999999", "1", False),
+        ('"007"', "7", False),
+        ('"007"', "007", True),
+        ('"Bob"', '"Bob"', True),
+        ('"Bobby"', '"Bob"', False),
+        ("42", '"42"', False),
+    ],
+)
+def test_a_field_is_compared_by_its_value(written, typed, is_found):
+    wanted = SearchFilter(field=f"a={typed}")
+    sifted = wanted.sift(_batch(0, b'{"a": %b}' % written.encode()), None, 0, 1)
+    assert _found(wanted, sifted) == [0] * is_found
+
+
 def test_a_text_is_found_as_it_was_typed() -> None:
     wanted = SearchFilter(text="Éclair A".encode().lower())
     log = _batch(0, "an Éclair a day".encode()) + _batch(1, b"nothing")

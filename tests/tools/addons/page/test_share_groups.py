@@ -28,6 +28,7 @@ async def test_jobs_and_the_start_offsets_of_a_share_group() -> None:
                     "state": "Stable",
                     "type": "share",
                     "lag": 8,
+                    "lag_is_partial": False,
                     "topics": ["jobs"],
                     "members": 1,
                 }

@@ -77,7 +77,7 @@ def command() -> MockedCommand:
     """The topic's partitions have the offsets 2 to 8, 0 to 4, and none."""
     command = MockedCommand(trimming, trimming.trim)
     command.admin.describe_topic.return_value.partitions = [
-        SimpleNamespace(partition=number, start_offset=start, end_offset=end)
+        SimpleNamespace(partition=number, leader=1, start_offset=start, end_offset=end)
         for number, (start, end) in enumerate([(2, 9), (0, 5), (0, 0)])
     ]
     command.admin.delete_records.side_effect = lambda targets, timeout: targets
@@ -120,5 +120,6 @@ def test_a_mistake_or_a_missing_leader_deletes_nothing(
     command: MockedCommand, options: str, code: int
 ) -> None:
     command.admin.describe_topic.return_value.partitions[2].end_offset = None
+    command.admin.describe_topic.return_value.partitions[2].leader = -1
     command.run("t", "--execute", *options.split(), code=code)
     command.admin.delete_records.assert_not_called()

@@ -7,42 +7,34 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import asdict
 from datetime import UTC, datetime
 from functools import partial
-from itertools import chain
 from typing import NamedTuple
 
 from pegel.addons.schemas.reader import Schemas
 from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
-from pegel.cluster.list_offsets import EARLIEST, find_stable_ends
 from pegel.errors import GroupNotFoundError, PegelError
 from pegel.metrics.access import Access
 from pegel.metrics.http_types import Page
 from pegel.monitoring.lag import total_lag
 from pegel.protocol.shared_state import ELECTIONS
-from pegel.types import TopicPartition
+from pegel.types import CommittedOffset, TopicPartition
 from pegel_tools.addons.locks.waiting import Place, lock_queues
-from pegel_tools.addons.page import changes, subjects
+from pegel_tools.addons.page import browse, changes, subjects
 from pegel_tools.addons.page.arguments import INT_MAX, ArgumentError, Arguments
-from pegel_tools.addons.page.browse import ask_to_read, newest_first, onwards, read_window
-from pegel_tools.addons.page.contents import DecodedRecord, document, parts_of
+from pegel_tools.addons.page.event_summaries import tell
 from pegel_tools.addons.page.group_topics import all_partitions
-from pegel_tools.addons.page.search import search
-from pegel_tools.addons.page.search_filter import SearchFilter
 from pegel_tools.addons.queues.job_counts import progress_document
 from pegel_tools.dry_run.reset_offsets import plan_reset
 from pegel_tools.health.diagnosis import explain_partitions, find_all_problems, find_obstacles
 from pegel_tools.health.explain import document as explanation
-from pegel_tools.health.listings import listed_groups
+from pegel_tools.health.group_survey import GroupSurvey, SurveyedGroup
 from pegel_tools.health.losses import silent_voters
 from pegel_tools.health.optional_apis import if_supported
 from pegel_tools.health.problem import document as problem_document
 from pegel_tools.health.problem import worst
-from pegel_tools.health.unchecked import Cause, Gaps, Unchecked
+from pegel_tools.health.unchecked import Gaps
 
 TIMEOUT = 10.0
-RECORDS_MAX = 200
-# Maximum number of groups whose lag is included in the list of groups.
-LAGS_MAX = 50
 # Locks and elections that are shown, and places in the queue of each.
 LOCKS_MAX, WAITING_MAX = 200, 10
 
@@ -68,7 +60,11 @@ async def _explain(client: AsyncClient, given: Arguments) -> Told:
         client, topic, partition, TIMEOUT, with_values=False, gaps=gaps
     )
     obstacles = await find_obstacles(client, [found], TIMEOUT, gaps)
-    return {**explanation(found, obstacles.get(partition)), "unchecked": gaps.document()}
+    return {
+        **explanation(found, obstacles.get(partition)),
+        "events": [item for event in found.events for item in tell([event])],  # for translations
+        "unchecked": gaps.document(),
+    }
 
 
 async def _topic_settings(client: AsyncClient, given: Arguments) -> Told:
@@ -105,113 +101,6 @@ async def _settings(
 # -- records
 
 
-async def _records(schemas: Schemas | None, client: AsyncClient, given: Arguments) -> Told:
-    """``cursor`` continues after the previous page; otherwise, ``at`` says where to start."""
-    topic, limit = given.text("topic"), min(given.number("limit", 50, least=1), RECORDS_MAX)
-    known = await client.admin.describe_topic(topic, timeout=TIMEOUT)
-    chosen = [p.partition for p in known.partitions if p.leader >= 0]
-    if given.has("partition"):
-        chosen = [p for p in chosen if p == given.partition()]
-    if not chosen:
-        raise ArgumentError("the partition has no leader, so nothing can be read")
-    partitions = [TopicPartition(topic, p) for p in chosen]
-    starts, (stable, held) = await asyncio.gather(
-        _offsets(client, partitions, EARLIEST),
-        find_stable_ends(client._cluster, partitions, TIMEOUT),
-    )
-    ends = {tp.partition: end for tp, end in stable.items()}
-    if starts == ends:
-        await ask_to_read(client, partitions[0])
-    at = given.text("at", "newest")
-    cursor = (
-        given.offsets("cursor")
-        if given.has("cursor")
-        else await _begin(client, partitions, at, given, starts, ends)
-    )
-    cursor = {p: min(max(cursor.get(p, ends[p]), starts[p]), ends[p]) for p in chosen}
-    decoding = None if known.is_internal else schemas
-    wanted = SearchFilter(
-        given.text("key", "").encode(),
-        given.text("text", "").encode().lower(),
-        given.text("field", ""),
-        decodes=decoding is not None,
-    )
-    if wanted:
-        bounds, backwards = (starts, True) if at == "newest" else (ends, False)
-        found = await search(
-            client,
-            topic,
-            {p: bounds[p] for p in chosen},
-            cursor=cursor,
-            limit=limit,
-            wanted=wanted,
-            schemas=decoding,
-            backwards=backwards,
-        )
-    elif at == "newest":
-        found = await newest_first(client, topic, starts, cursor, limit)
-    else:
-        found = await onwards(client, topic, ends, cursor, limit)
-    # Brokers' internal records only look as if they had been written with a schema registry.
-    written = [
-        DecodedRecord() if known.is_internal else parts_of(record) for record in found.records
-    ]
-    readings = {} if schemas is None else await schemas.read(chain(*written))
-    return {
-        "records": [document(*each, readings) for each in zip(found.records, written, strict=True)],
-        "cursor": found.cursor,
-        "scanned": found.scanned,
-        "at_end": found.at_end,
-        "left": found.left,
-        "held_back": [tp.partition for tp in held],
-    }
-
-
-async def _offsets(
-    client: AsyncClient, partitions: Sequence[TopicPartition], time: int
-) -> dict[int, int]:
-    found = await client.admin.list_offsets(dict.fromkeys(partitions, time), timeout=TIMEOUT)
-    return {tp.partition: place.offset for tp, place in found.items()}
-
-
-async def _begin(
-    client: AsyncClient,
-    partitions: Sequence[TopicPartition],
-    at: str,
-    given: Arguments,
-    starts: Mapping[int, int],
-    ends: Mapping[int, int],
-) -> Mapping[int, int]:
-    match at:
-        case "newest" | "now":
-            return ends
-        case "oldest":
-            return starts
-        case "offset":
-            return dict.fromkeys(starts, max(0, given.number("value")))
-        case "time":
-            found = await _offsets(client, partitions, given.time("value", datetime.now(UTC)))
-            return {p: ends[p] if offset < 0 else offset for p, offset in found.items()}
-    raise ArgumentError(f"at must be newest, now, oldest, offset or time, not {at!r:.40}")
-
-
-async def _content(client: AsyncClient, given: Arguments) -> Page:
-    """A whole key, value or header of one record, to be saved as a file."""
-    topic, partition, offset = given.text("topic"), given.partition(), given.number("offset")
-    part = given.text("part", "value")
-    tp = TopicPartition(topic, partition)
-    read = await read_window(client, {tp: (offset, offset + 1)})
-    record = next((r for r in read if r.offset == offset), None)
-    if record is None:
-        raise ArgumentError(f"there is no record {offset} in {tp} any more")
-    found = {"key": record.key, "value": record.value}
-    if part not in found:
-        raise ArgumentError(f"part must be key or value, not {part!r:.40}")
-    saved = f'attachment; filename="{topic}-{partition}-{offset}.{part}"'
-    headers = (("content-disposition", saved),)
-    return Page(200, "application/octet-stream", found[part] or b"", headers)
-
-
 async def _produce(client: AsyncClient, given: Arguments) -> Told:
     """A null ``value`` writes a tombstone."""
     value = None if given.is_null("value") else given.text("value").encode()
@@ -230,34 +119,27 @@ async def _produce(client: AsyncClient, given: Arguments) -> Told:
 # -- groups
 
 
-async def _groups(client: AsyncClient, _given: Arguments) -> Told:
-    listed, why_incomplete = await listed_groups(client.admin, TIMEOUT)
-    gaps = Gaps([Unchecked("groups", why_incomplete)])
-    if len(listed) > LAGS_MAX:
-        gaps.add("lag", f"only {LAGS_MAX} of {len(listed):,} groups are checked", Cause.LIMIT)
-    described = await client.admin.describe_groups(
-        [g.group for g in listed if g.protocol_type in {"consumer", "share", ""}], timeout=TIMEOUT
-    )
-
-    async def lag(group: str) -> tuple[int | None, list[str]]:
-        lags = await gaps.read("lag", client.admin.group_lag(group, timeout=TIMEOUT), [])
-        return total_lag([one.records for one in lags]), sorted({one.topic for one in lags})
-
-    names = [g.group for g in listed]
-    lags = dict(zip(names, await asyncio.gather(*map(lag, names[:LAGS_MAX])), strict=False))
+async def _groups(client: AsyncClient, given: Arguments) -> Told:
+    """With ``topic``, only the groups that read it, and only their lag in that topic."""
+    topic, gaps = given.text("topic", ""), Gaps()
+    survey = GroupSurvey(client._cluster, client.admin._group_kinds, TIMEOUT, gaps)
+    found = [_group_summary(group, topic) for group in await survey.groups(())]
     return {
-        "groups": [
-            {
-                "group": g.group,
-                "state": g.state,
-                "type": g.type,
-                "lag": (lags.get(g.group) or (None,))[0],
-                "topics": (lags.get(g.group) or (None, []))[1],
-                "members": len(described[g.group].members) if g.group in described else None,
-            }
-            for g in listed
-        ],
+        "groups": [group for group in found if group["topics"] or not topic],
         "unchecked": gaps.document(),
+    }
+
+
+def _group_summary(group: SurveyedGroup, topic: str) -> Told:
+    lags = {tp: lag for tp, lag in group.lags.items() if topic in {"", tp.topic}}
+    return {
+        "group": group.listing.group,
+        "state": group.listing.state,
+        "type": group.listing.type,
+        "lag": total_lag(lags.values()),
+        "lag_is_partial": None in lags.values(),
+        "topics": sorted({tp.topic for tp in lags}),
+        "members": None if group.description is None else len(group.description.members),
     }
 
 
@@ -307,7 +189,8 @@ async def _group(client: AsyncClient, given: Arguments) -> Told:
 async def _reset(client: AsyncClient, given: Arguments) -> Told:
     """Without ``execute``, only returns what would be changed.
 
-    That includes the partitions of the group's topics in which it has no offset yet.
+    That includes the partitions of the group's topics in which it has no offset yet. The browser
+    confirms a preview by sending its ``offsets``, so a shift that is sent twice moves only once.
     """
     name, to = given.text("group"), given.text("to")
     before = await client.admin.group_offsets(name, timeout=TIMEOUT)
@@ -318,23 +201,7 @@ async def _reset(client: AsyncClient, given: Arguments) -> Told:
         chosen = [tp for tp in chosen if tp in before]
     if not chosen:
         raise GroupNotFoundError(f"group {name!r} has no offsets there")
-    value = given.number("value") if to in {"offset", "shift"} else 0
-    match to:
-        case "earliest":
-            after = await plan_reset(client, chosen, before, earliest=True)
-        case "latest":
-            after = await plan_reset(client, chosen, before)
-        case "time":
-            time = given.time("value", datetime.now(UTC), past=True)
-            after = await plan_reset(client, chosen, before, time=time)
-        case "offset":
-            after = await plan_reset(client, chosen, before, offset=value)
-        case "shift":
-            after = await plan_reset(client, chosen, before, shift=value)
-        case _:
-            raise ArgumentError(
-                f"to must be earliest, latest, time, offset or shift, not {to!r:.40}"
-            )
+    after = await _plan(client, chosen, before, given)
     execute = given.has("execute")
     if execute:
         await client.admin.alter_group_offsets(name, after, timeout=TIMEOUT)
@@ -350,6 +217,31 @@ async def _reset(client: AsyncClient, given: Arguments) -> Told:
             for tp, offset in after.items()
         ],
     }
+
+
+async def _plan(
+    client: AsyncClient,
+    chosen: Sequence[TopicPartition],
+    before: Mapping[TopicPartition, CommittedOffset],
+    given: Arguments,
+) -> dict[TopicPartition, int]:
+    plan = partial(plan_reset, client, chosen, before)
+    if previewed := dict(given.pairs("offsets")):
+        if previewed.keys() != set(map(str, chosen)):
+            raise ArgumentError("the group's partitions have changed: preview the reset again")
+        return await plan(saved={tp: int(previewed[str(tp)]) for tp in chosen})
+    match to := given.text("to"):
+        case "earliest":
+            return await plan(earliest=True)
+        case "latest":
+            return await plan()
+        case "time":
+            return await plan(time=given.time("value", datetime.now(UTC), past=True))
+        case "offset":
+            return await plan(offset=given.number("value"))
+        case "shift":
+            return await plan(shift=given.number("value"))
+    raise ArgumentError(f"to must be earliest, latest, time, offset or shift, not {to!r:.40}")
 
 
 # -- the cluster
@@ -462,8 +354,8 @@ def answers(schemas: Schemas | None = None) -> Mapping[str, Answer]:
         "settings": Answer("GET", Access.LOOK, _topic_settings, as_viewer=True),
         "health": Answer("GET", Access.LOOK, _health),
         "cluster": Answer("GET", Access.LOOK, _cluster),
-        "records": Answer("GET", Access.READ, partial(_records, schemas)),
-        "content": Answer("GET", Access.READ, _content),
+        "records": Answer("GET", Access.READ, partial(browse.records, schemas)),
+        "content": Answer("GET", Access.READ, browse.content),
         "groups": Answer("GET", Access.READ, _groups),
         "group": Answer("GET", Access.READ, _group),
         "broker_settings": Answer("GET", Access.READ, _broker_settings),

@@ -1,140 +1,159 @@
-"""Reads records page by page: newest first, or forwards from some position.
-
-A *cursor* has the position of each partition at which the next page starts. So nothing is stored
-between pages, and no record is shown twice, whatever is written in the meantime.
-"""
+"""The browser's requests for records: one page of a topic, or the whole content of a record."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
-from typing import NamedTuple
+from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
+from itertools import chain
 
+from pegel.addons.schemas.reader import Schemas
+from pegel.admin.types import TopicDescription
 from pegel.client import AsyncClient
-from pegel.types import ConsumerRecord, TopicPartition
+from pegel.cluster.list_offsets import EARLIEST, find_stable_ends
+from pegel.metrics.http_types import Page
+from pegel.runtime.plurals import no_partition
+from pegel.types import TopicPartition
+from pegel_tools.addons.page.arguments import ArgumentError, Arguments
+from pegel_tools.addons.page.contents import DecodedRecord, document, parts_of
+from pegel_tools.addons.page.search import Cursor, search
+from pegel_tools.addons.page.search_filter import SearchFilter
+from pegel_tools.dry_run.leaders import require_leaders
 
-# Limits for one request: a person is waiting, and the cluster has other work.
-SECONDS_MAX = 5.0
-_FETCH_BYTES = 256 * 1024
-
-Cursor = Mapping[int, int]
-Window = Mapping[TopicPartition, tuple[int, int]]
+TIMEOUT = 10.0
+RECORDS_MAX = 200
 
 
-class Found(NamedTuple):
-    """``at_end``: there are no further records in this direction at the moment.
+async def records(
+    schemas: Schemas | None, client: AsyncClient, given: Arguments
+) -> Mapping[str, object]:
+    """``cursor`` continues after the previous page; otherwise, ``at`` says where to start.
 
-    ``left``: offsets that are still to be read, which is at least the number of records.
+    Partitions ``without_leader`` are left out. They keep their place in the cursor, so a later page
+    has their records once they have a leader again.
     """
+    topic, limit = given.text("topic"), min(given.number("limit", 50, least=1), RECORDS_MAX)
+    known = await client.admin.describe_topic(topic, timeout=TIMEOUT)
+    partitions, without_leader = _choose(known, given)
+    starts, (stable, held) = await asyncio.gather(
+        _offsets(client, partitions, EARLIEST),
+        find_stable_ends(client._cluster, partitions, TIMEOUT),
+    )
+    ends = {tp.partition: end for tp, end in stable.items()}
+    if starts == ends:
+        await _ask_to_read(client, partitions[0])
+    at = given.text("at", "newest")
+    cursor = given.offsets("cursor") if given.has("cursor") else {}
+    if not cursor.keys() >= ends.keys():
+        cursor = {**await _begin(client, partitions, at, given, starts, ends), **cursor}
+    decoding = None if known.is_internal else schemas
+    wanted = SearchFilter(
+        given.text("key", "").encode(),
+        given.text("text", "").encode().lower(),
+        given.text("field", ""),
+        decodes=decoding is not None,
+    )
+    found = await search(
+        client,
+        topic,
+        starts if at == "newest" else ends,
+        cursor={p: min(max(cursor[p], starts[p]), end) for p, end in ends.items()},
+        limit=limit,
+        wanted=wanted,
+        schemas=decoding,
+        backwards=at == "newest",
+    )
+    # Brokers' internal records only look as if they had been written with a schema registry.
+    written = [
+        DecodedRecord() if known.is_internal else parts_of(record) for record in found.records
+    ]
+    readings = {} if schemas is None else await schemas.read(chain(*written))
+    return {
+        "records": [document(*each, readings) for each in zip(found.records, written, strict=True)],
+        "cursor": cursor | found.cursor,
+        "ends": ends,
+        "scanned": found.scanned,
+        "at_end": found.at_end,
+        "left": found.left,
+        "held_back": [tp.partition for tp in held],
+        "without_leader": without_leader,
+    }
 
-    records: list[ConsumerRecord]
-    cursor: dict[int, int]
-    scanned: int
-    at_end: bool
-    left: int
 
+def _choose(topic: TopicDescription, given: Arguments) -> tuple[list[TopicPartition], list[int]]:
+    """Return the wanted partitions that have a leader, and the numbers of the others.
 
-def age(record: ConsumerRecord) -> tuple[int, int, int]:
-    return record.timestamp, record.offset, record.partition
-
-
-def _each(limit: int, partitions: int) -> int:
-    """Records to read from each partition, so that the total stays small."""
-    return limit if partitions <= 20 else max(5, 20 * limit // partitions)
-
-
-async def read_window(client: AsyncClient, window: Window) -> list[ConsumerRecord]:
-    """The records of each partition from the first offset up to, but excluding, the second."""
-    wanted = {tp: span for tp, span in window.items() if span[0] < span[1]}
+    Raises:
+        PegelError: none has a leader.
+    """
+    only = given.partition() if given.has("partition") else None
+    wanted = [p for p in topic.partitions if only in {None, p.partition}]
     if not wanted:
-        return []
-    found: list[ConsumerRecord] = []
-    loop = asyncio.get_running_loop()
-    ends = loop.time() + SECONDS_MAX
-    async with client.consumer(
-        partitions=list(wanted),
-        offset_reset="earliest",
-        partition_fetch_bytes=_FETCH_BYTES,
-        prefetch_bytes=4 * _FETCH_BYTES,
-        max_wait=0.1,
-    ) as consumer:
-        for tp, (begin, _) in wanted.items():
-            consumer.seek(tp, begin)
-        left = set(wanted)
-        while left and loop.time() < ends:
-            batch = await consumer.next_batch(timeout=0.2)
-            if batch is None:  # missing records may have been removed by compaction
-                for tp in list(left):
-                    if await consumer.position(tp) >= wanted[tp][1]:
-                        left.discard(tp)
-                continue
-            tp = TopicPartition(batch.topic, batch.partition)
-            if tp not in left:
-                continue
-            end = wanted[tp][1]
-            found += [record for record in batch if record.offset < end]
-            if batch.offsets[-1] >= end - 1:
-                left.discard(tp)
-                consumer.pause(tp)
-    return found
+        raise ArgumentError(no_partition(topic.name, len(topic.partitions), only))
+    led = [TopicPartition(topic.name, p.partition) for p in wanted if p.leader >= 0]
+    if not led:
+        require_leaders(topic.name, wanted)
+    return led, [p.partition for p in wanted if p.leader < 0]
 
 
-async def ask_to_read(client: AsyncClient, partition: TopicPartition) -> None:
+async def _ask_to_read(client: AsyncClient, partition: TopicPartition) -> None:
     """Fetch once, as brokers check authorization on a fetch, which an empty range never makes.
 
     Raises:
         PegelError: why the partition cannot be read.
     """
     async with client.consumer(partitions=[partition], max_wait=0.0) as consumer:
-        ends = asyncio.get_running_loop().time() + SECONDS_MAX
+        ends = asyncio.get_running_loop().time() + TIMEOUT / 2
         while consumer.lag(partition) is None and asyncio.get_running_loop().time() < ends:
             await consumer.next_batch(timeout=0.02)
 
 
-async def newest_first(
-    client: AsyncClient, topic: str, starts: Cursor, before: Cursor, limit: int
-) -> Found:
-    """Records before ``before``, but not before ``starts``."""
-    cursor, scanned = dict(before), 0
-    loop = asyncio.get_running_loop()
-    ends = loop.time() + SECONDS_MAX
-    step = _each(limit, len(cursor))
-    while True:
-        window = {
-            TopicPartition(topic, p): (max(starts[p], end - step), end) for p, end in cursor.items()
-        }
-        read = await read_window(client, window)
-        scanned += len(read)
-        found = sorted(read, key=age, reverse=True)[:limit]
-        for record in found:
-            cursor[record.partition] = min(cursor[record.partition], record.offset)
-        if not found:  # only gaps
-            cursor = {tp.partition: begin for tp, (begin, _) in window.items()}
-        left = sum(max(0, end - starts[p]) for p, end in cursor.items())
-        if not left or found or loop.time() >= ends:
-            return Found(found, cursor, scanned, not left, left)
+async def _offsets(
+    client: AsyncClient, partitions: Sequence[TopicPartition], time: int
+) -> dict[int, int]:
+    found = await client.admin.list_offsets(dict.fromkeys(partitions, time), timeout=TIMEOUT)
+    return {tp.partition: place.offset for tp, place in found.items()}
 
 
-async def onwards(
-    client: AsyncClient, topic: str, ends_at: Cursor, after: Cursor, limit: int
-) -> Found:
-    """Records from ``after`` on, oldest first, up to the ends of the partitions."""
-    cursor, scanned = dict(after), 0
-    loop = asyncio.get_running_loop()
-    until = loop.time() + SECONDS_MAX
-    step = _each(limit, len(cursor))
-    while True:
-        window = {
-            TopicPartition(topic, p): (begin, min(ends_at[p], begin + step))
-            for p, begin in cursor.items()
-        }
-        read = await read_window(client, window)
-        scanned += len(read)
-        found = sorted(read, key=age)[:limit]
-        for record in found:
-            cursor[record.partition] = max(cursor[record.partition], record.offset + 1)
-        if not found:
-            cursor = {tp.partition: max(span) for tp, span in window.items()}
-        left = sum(max(0, ends_at[p] - begin) for p, begin in cursor.items())
-        if not left or found or loop.time() >= until:
-            return Found(found, cursor, scanned, not left, left)
+async def _begin(
+    client: AsyncClient,
+    partitions: Sequence[TopicPartition],
+    at: str,
+    given: Arguments,
+    starts: Cursor,
+    ends: Cursor,
+) -> Cursor:
+    match at:
+        case "newest":
+            return ends
+        case "oldest":
+            return starts
+        case "offset":
+            return dict.fromkeys(starts, max(0, given.number("value")))
+        case "time":
+            found = await _offsets(client, partitions, given.time("value", datetime.now(UTC)))
+            return {p: ends[p] if offset < 0 else offset for p, offset in found.items()}
+    raise ArgumentError(f"at must be newest, oldest, offset or time, not {at!r:.40}")
+
+
+async def content(client: AsyncClient, given: Arguments) -> Page:
+    """A whole key, value or header of one record, to be saved as a file."""
+    topic, partition, offset = (
+        given.text("topic"),
+        given.partition(),
+        given.number("offset", least=0),
+    )
+    part = given.text("part", "value")
+    tp = TopicPartition(topic, partition)
+    stable, _ = await find_stable_ends(client._cluster, [tp], TIMEOUT)
+    begin, end = {partition: min(offset, stable[tp])}, {partition: min(offset + 1, stable[tp])}
+    read = await search(client, topic, end, begin, 1, SearchFilter(), None, backwards=False)
+    if not read.records:
+        raise ArgumentError(f"there is no record {offset} in {tp} any more")
+    (record,) = read.records
+    found = {"key": record.key, "value": record.value}
+    if part not in found:
+        raise ArgumentError(f"part must be key or value, not {part!r:.40}")
+    saved = f'attachment; filename="{topic}-{partition}-{offset}.{part}"'
+    headers = (("content-disposition", saved),)
+    return Page(200, "application/octet-stream", found[part] or b"", headers)

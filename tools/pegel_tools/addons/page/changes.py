@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
-from pegel.admin.types import ConfigResourceType
+from pegel.admin.types import ConfigResourceType, PartitionDescription
 from pegel.client import AsyncClient
 from pegel.runtime.parsing.settings import short_retention, without_unit
 from pegel.runtime.plurals import counted, span
@@ -13,6 +13,7 @@ from pegel.runtime.turns import completed
 from pegel.security.acl import wording
 from pegel.types import TopicPartition
 from pegel_tools.addons.page.arguments import INT_MAX, ArgumentError, Arguments
+from pegel_tools.dry_run import trim
 
 TIMEOUT = 10.0
 
@@ -40,6 +41,9 @@ async def create_topic(client: AsyncClient, given: Arguments) -> Mapping[str, ob
     partitions = given.number("partitions", -1, least=-1, most=100_000)
     replicas = given.number("replicas", -1, least=-1, most=1_000)
     settings = dict(given.pairs("settings"))
+    for key, value in settings.items():
+        if not key or not value:
+            raise ArgumentError(f"write each setting as NAME=VALUE, not {key or value!r:.80}")
     set_lines = [line for key, value in settings.items() for line in _set(key, None, value)]
     # This also finds out whether the topic can be created.
     await client.admin.create_topic(
@@ -100,33 +104,34 @@ async def grow_topic(client: AsyncClient, given: Arguments) -> Mapping[str, obje
     return _result(given, [("partitions", str(before), str(partitions)), ("keys", None, moved)])
 
 
-async def _records(client: AsyncClient, topic: str) -> dict[TopicPartition, tuple[int, int]]:
-    """Start and end of each partition that has a leader."""
-    found = await client.admin.describe_topic(topic, offsets=True, timeout=TIMEOUT)
-    return {
-        TopicPartition(topic, p.partition): (p.start_offset or 0, p.end_offset)
-        for p in found.partitions
-        if p.end_offset is not None
-    }
+def _count(partitions: Iterable[PartitionDescription]) -> str:
+    """The number of offsets in the partitions that have a leader."""
+    return f"{sum((p.end_offset or 0) - (p.start_offset or 0) for p in partitions):,}"
 
 
 async def empty_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
     """Delete all records that exist now, and keep the topic."""
     topic = given.text("topic")
-    found = await _records(client, topic)
+    found = await trim.partitions_to_trim(client, topic, None, TIMEOUT)
     if given.has("execute"):
-        ends = {tp: end for tp, (_, end) in found.items()}
-        await client.admin.delete_records(ends, timeout=TIMEOUT)
-    count = sum(end - start for start, end in found.values())
-    return _result(given, [("records", f"{count:,}", "0")])
+        ends = {TopicPartition(topic, p.partition): p.end_offset or 0 for p in found}
+        await trim.delete_records(client, topic, ends, TIMEOUT)
+    else:
+        await trim.check_policy(client, topic, TIMEOUT)
+    return _result(given, [("records", _count(found), "0")])
 
 
 async def delete_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
     topic = given.text("topic")
-    count = sum(end - start for start, end in (await _records(client, topic)).values())
+    found = (await client.admin.describe_topic(topic, offsets=True, timeout=TIMEOUT)).partitions
     if given.has("execute"):
         await client.admin.delete_topic(topic, timeout=TIMEOUT)
-    return _result(given, [("topic", topic, None), ("records", f"{count:,}", None)])
+    lines: list[Line] = [("topic", topic, None), ("records", _count(found), None)]
+    if uncounted := ", ".join(str(p.partition) for p in found if p.leader < 0):
+        lines.append(
+            ("partitions without a leader, whose records are not counted", uncounted, None)
+        )
+    return _result(given, lines)
 
 
 async def delete_group(client: AsyncClient, given: Arguments) -> Mapping[str, object]:

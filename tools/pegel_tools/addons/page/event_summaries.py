@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from typing import TypedDict
 
 from pegel.admin.events import PARTITION_CHANGED, ClusterEvent
+from pegel.types import TopicPartition
 from pegel_tools.health.explain import CAUSES, MOVES, describe_event, without_value
 
 # Partitions that change for the same reason within this many milliseconds are combined.
@@ -48,8 +49,13 @@ class EventSummary(TypedDict):
     partitions: list[str]
 
 
-def tell(events: Iterable[ClusterEvent], heard_ms: int = -1) -> list[EventSummary]:
-    """Convert events to news, oldest first. ``heard_ms``: now, or -1 for events of the past."""
+def tell(
+    events: Iterable[ClusterEvent], heard_ms: int = -1, apart: TopicPartition | None = None
+) -> list[EventSummary]:
+    """Convert events to news, oldest first. ``heard_ms``: now, or -1 for events of the past.
+
+    The events of the partition ``apart`` are never combined with those of others.
+    """
     found: list[EventSummary] = []
     open_groups: dict[tuple[object, ...], EventSummary] = {}
     for e in map(without_value, events):  # all viewers get the same news
@@ -58,7 +64,8 @@ def tell(events: Iterable[ClusterEvent], heard_ms: int = -1) -> list[EventSummar
         # Kept separate, because the dozens of partitions in internal topics would hide the user's
         # topics.
         is_internal = e.topic.startswith(INTERNAL)
-        key = (is_internal, e.reason, e.leader, e.old_leader, left, joined)
+        is_apart = (e.topic, e.partition) == apart
+        key = (is_internal, is_apart, e.reason, e.leader, e.old_leader, left, joined)
         group = open_groups.get(key) if e.kind == PARTITION_CHANGED else None
         if group is not None and e.at_ms - group["at_ms"] <= _TOGETHER_MS:
             group["count"] += 1

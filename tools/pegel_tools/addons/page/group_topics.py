@@ -8,18 +8,20 @@ from collections.abc import Iterable
 from pegel.client import AsyncClient
 from pegel.errors import TopicNotFoundError
 from pegel.types import TopicPartition
+from pegel_tools.dry_run.leaders import require_leaders
 
 
 async def all_partitions(
     client: AsyncClient, topics: Iterable[str], *, timeout: float
 ) -> list[TopicPartition]:
-    """Of those topics that still exist."""
+    """Return the partitions of the topics that still exist. Raises NoLeaderError."""
 
     async def of_topic(name: str) -> list[TopicPartition]:
         try:
             found = await client.admin.describe_topic(name, timeout=timeout)
         except TopicNotFoundError:
             return []
-        return [TopicPartition(name, p.partition) for p in found.partitions if p.leader >= 0]
+        require_leaders(name, found.partitions)
+        return [TopicPartition(name, p.partition) for p in found.partitions]
 
     return [tp for each in await asyncio.gather(*map(of_topic, topics)) for tp in each]

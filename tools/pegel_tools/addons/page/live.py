@@ -23,6 +23,7 @@ from pegel.metrics.http_types import Page
 from pegel.metrics.site import Reader
 from pegel.runtime import Clock
 from pegel.runtime.timeouts import end_tasks, time_limit
+from pegel.types import TopicPartition
 from pegel_tools.addons.page.checks import Checks
 from pegel_tools.addons.page.event_summaries import EventSummary, tell
 from pegel_tools.addons.page.poller import ClusterPoller
@@ -63,7 +64,8 @@ class Live:
     """Viewers join with ``stream``; ``open_client`` is called when the first one connects.
 
     It raises PegelError while there is no broker to connect to. ``shows_groups``: viewers may know
-    which consumer groups there are. ``is_outdated``: see ``Checks``.
+    which consumer groups there are. ``is_outdated``: see ``Checks``. The partition ``apart`` gets
+    news of its own.
     """
 
     def __init__(
@@ -73,7 +75,9 @@ class Live:
         *,
         shows_groups: bool = False,
         is_outdated: Callable[[], bool] = lambda: False,
+        apart: TopicPartition | None = None,
     ) -> None:
+        self._apart = apart
         self._is_outdated = is_outdated
         self._open_client = open_client
         self._shows_groups = shows_groups
@@ -87,6 +91,7 @@ class Live:
         self._task: asyncio.Task[None] | None = None
         self._wake = asyncio.Event()
         self._view = View()
+        self._seen_at = 0.0  # when ``_view`` was read; browsers compute rates from these times
         self._whole: bytes | None = None  # ``_view`` as an event, created on demand
         self._news: deque[EventSummary] = deque(maxlen=NEWS_KEPT)
         self._trouble = ""
@@ -168,6 +173,7 @@ class Live:
         if self._whole is None:
             self._whole = event(
                 view=document(self._view),
+                seen_at=self._seen_at,
                 news=list(self._news),
                 history=self._has_events,
                 verdict=self._verdict or None,
@@ -267,6 +273,7 @@ class Live:
 
     def _show(self, view: View) -> None:
         before, self._view = self._view, view
+        self._seen_at = round(self._clock.monotonic(), 3)
         if self._trouble:
             self._trouble = ""
             self._send(event(trouble=""))
@@ -275,7 +282,7 @@ class Live:
             self._send(self.whole())
         elif changes := difference(before, view):
             self._whole = None
-            self._send(event(changes=changes))
+            self._send(event(changes=changes, seen_at=self._seen_at))
 
     def _tell_trouble(self, text: str) -> None:
         if text != self._trouble:
@@ -316,7 +323,7 @@ class Live:
             if not page.events:
                 continue
             checks.on_events(page.events)
-            news = tell(page.events, -1 if past else self._clock.wall_ms())
+            news = tell(page.events, -1 if past else self._clock.wall_ms(), self._apart)
             self._news.extend(news)
             self._whole = None
             self._send(event(news=news[-NEWS_KEPT:]))

@@ -1,16 +1,19 @@
-"""Searches a topic's records by key, text, or a field of JSON, until something is found.
+"""Reads one page of a topic's committed records: all of them, or those that match a filter.
 
-One request reads for a moment, and returns where to continue, so the page can show the progress and
-stop. Nothing is skipped: if a partition cannot be read, or a schema, the search fails.
+One request reads for a moment, and returns a *cursor*: the position of each partition at which the
+next page starts. So nothing is stored between pages, and the browser can show progress and stop.
+Timestamps only decide how partitions take turns; each partition is read in the order of its
+offsets. Nothing is skipped: if a partition or a schema cannot be read, the request fails.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from heapq import merge
 from itertools import islice
 from math import inf
+from typing import NamedTuple
 
 from pegel.addons.schemas.reader import Schemas
 from pegel.client import AsyncClient
@@ -20,7 +23,6 @@ from pegel.protocol.messages.fetch import AbortedTransaction
 from pegel.protocol.record_batch import RecordColumns
 from pegel.protocol.record_batch.compression import Buffer
 from pegel.types import ConsumerBatch, ConsumerRecord, TopicPartition
-from pegel_tools.addons.page.browse import Cursor, Found, age
 from pegel_tools.addons.page.contents import parts_of
 from pegel_tools.addons.page.search_filter import ScanResult, SearchFilter
 
@@ -29,6 +31,21 @@ SECONDS, _TIMEOUT = 1.5, 10.0
 # Records to read at once from all partitions together: few at first, as they may be large, then as
 # many as can be read in a quarter of the time.
 _FIRST, _MOST, _GROWTH = 200, 4_000_000, 8
+
+Cursor = Mapping[int, int]
+
+
+class Found(NamedTuple):
+    """``at_end``: there are no further records in this direction at the moment.
+
+    ``left``: offsets that are still to be read, which is at least the number of records.
+    """
+
+    records: list[ConsumerRecord]
+    cursor: dict[int, int]
+    scanned: int
+    at_end: bool
+    left: int
 
 
 async def search(
@@ -62,7 +79,9 @@ async def search(
         await look.at(topic, window)
         spent = now() - started
         matches = {p: look.matches.get(p, []) for p in window}
-        chosen = list(islice(merge(*matches.values(), key=age, reverse=backwards), look.limit))
+        # A search shows what it finds at once, as the next match may be millions of records away.
+        unfinished = () if wanted else {p for p, span in window.items() if bounds[p] not in span}
+        chosen = _interleave(matches, unfinished, look.limit, backwards=backwards)
         found += chosen
         for p, (begin, end) in window.items():
             before, at[p] = at[p], begin if backwards else max(begin, end)
@@ -74,6 +93,33 @@ async def search(
         if not left or len(found) >= limit or now() - began >= SECONDS:
             return Found(found, at, scanned, not left, left)
         step = next_step(step, spent)
+        if chosen and not wanted:  # only gaps are a reason to read much more than a page
+            step = min(step, 2 * limit * len(window))
+
+
+def _interleave(
+    matches: Mapping[int, Sequence[ConsumerRecord]],
+    unfinished: Collection[int],
+    limit: int,
+    *,
+    backwards: bool,
+) -> list[ConsumerRecord]:
+    """Merge the first records of the partitions by their timestamps.
+
+    Stops when an ``unfinished`` partition runs out, because its next record may be due first.
+    """
+    if not all(matches[partition] for partition in unfinished):
+        return []
+    chosen = []
+    for record in islice(merge(*matches.values(), key=_age, reverse=backwards), limit):
+        chosen.append(record)
+        if record.partition in unfinished and record is matches[record.partition][-1]:
+            break
+    return chosen
+
+
+def _age(record: ConsumerRecord) -> tuple[int, int, int]:
+    return record.timestamp, record.offset, record.partition
 
 
 def next_step(step: int, seconds: float) -> int:

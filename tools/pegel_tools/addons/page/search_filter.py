@@ -11,6 +11,7 @@ import re
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from decimal import Decimal
 from functools import lru_cache
 from typing import NamedTuple, TypeVar
 
@@ -28,6 +29,7 @@ from pegel_tools.addons.page.arguments import ArgumentError
 
 # Text that programs write into JSON as it is. Other characters may be escaped, in .NET also "+".
 _PLAIN = re.compile(r"[\w .,:;@-]*", re.ASCII)
+_NUMBER = re.compile(r"-?\d+(\.\d+)?([eE][-+]?\d{1,3})?", re.ASCII)
 # Decompressed bytes to look through at once: this blocks the event loop of a broker, and a few
 # kilobytes may hold gigabytes.
 _AT_ONCE = 16 << 20
@@ -50,9 +52,9 @@ class ScanResult(NamedTuple):
 class SearchFilter:
     """Records with this whole key, this text in key, value or headers, and this field.
 
-    ``text`` is in lower case. ``field`` is a path with dots and the value as it is written in JSON,
-    strings without quotes: ``customer.id=42``. With ``decodes``, text and field may also be in what
-    a schema registry makes of the bytes.
+    ``text`` is in lower case. ``field`` is a path with dots and a value: ``customer.id=42``.
+    Numbers are compared by their value, and the quotes of a string are optional. With ``decodes``,
+    text and field may also be in what a schema registry makes of the bytes.
     """
 
     key: bytes = b""
@@ -139,7 +141,7 @@ class SearchFilter:
         if not value or not _pattern(self.field).search(value):
             return False
         try:
-            found = json.loads(value, parse_int=str, parse_float=str)
+            found = json.loads(value, parse_int=_Number, parse_float=_Number)
         except (ValueError, RecursionError):
             return False
         path, _, wanted = self.field.partition("=")
@@ -150,8 +152,23 @@ class SearchFilter:
                 found = found[name]
             else:
                 return False
-        text = found if isinstance(found, str) else json.dumps(found, ensure_ascii=False)
-        return text == wanted.strip()
+        return _equals(found, wanted.strip())
+
+
+class _Number(str):
+    """A number as it is written in JSON, which may have more digits than a float holds."""
+
+    __slots__ = ()
+
+
+def _equals(found: object, wanted: str) -> bool:
+    """Whether a value in JSON is the one that a user has typed."""
+    if isinstance(found, _Number):
+        is_comparable = _NUMBER.fullmatch(found) and _NUMBER.fullmatch(wanted)
+        return Decimal(found) == Decimal(wanted) if is_comparable else found == wanted
+    if isinstance(found, str):
+        return wanted in {found, f'"{found}"', json.dumps(found, ensure_ascii=False)}
+    return json.dumps(found, ensure_ascii=False) == wanted
 
 
 def _read(
@@ -176,5 +193,10 @@ def _pattern(field: str) -> re.Pattern[bytes]:
     name, wanted = path.strip().split(".")[-1], wanted.strip()
     if name.isdecimal() or not _PLAIN.fullmatch(name):  # in a list, or maybe escaped
         return re.compile(rb"[\[{]")
-    value = re.escape(wanted.encode()) if _PLAIN.fullmatch(wanted) else b""
+    text = wanted.removeprefix('"').removesuffix('"')
+    value = re.escape(text.encode()) if _PLAIN.fullmatch(text) else b""
+    if _NUMBER.fullmatch(wanted):  # also with other zeros at the end, or with an exponent
+        digits = f"{Decimal(wanted).copy_abs():f}"
+        shortest = digits.rstrip("0").rstrip(".") if "." in digits else digits
+        value = rb"(?:%b|-?%b|-?[\d.]+[eE])" % (value, re.escape(shortest.encode()))
     return re.compile(b'"%b"\\s*:\\s*"?%b' % (re.escape(name.encode()), value))

@@ -58,7 +58,7 @@ class PageSite:
             try:
                 return await self._api(asked, access, path.removeprefix(_API))
             except ArgumentError as error:
-                return _json({"error": str(error)}, 400)
+                return _failure(error, 400)
         if asked.method not in {"GET", "HEAD"}:
             return _json({"error": "only GET and HEAD are allowed"}, 405)
         if path in {"/", ROOT}:
@@ -91,11 +91,11 @@ class PageSite:
                     return told._replace(headers=(*told.headers, *_NO_STORE))
                 return Page(200, "application/json", await encode_in_turns(told), _NO_STORE)
         except NotAllowedError as error:
-            return _json({"error": str(error)}, 403)
+            return _failure(error, 403)
         except ValueError as error:  # an ArgumentError, or invalid arguments reported by the client
-            return _json({"error": str(error)}, 400)
+            return _failure(error, 400)
         except PegelError as error:
-            return _json({"error": str(error)}, 502)
+            return _failure(error, 502)
 
     async def close(self) -> None:
         await self.live.close()
@@ -104,6 +104,12 @@ class PageSite:
 
 def _json(value: object, status: int = 200) -> Page:
     return json_page(value, status)._replace(headers=_NO_STORE)
+
+
+def _failure(error: Exception, status: int) -> Page:
+    """``kinds`` are the error's classes, most specific first; translations go by their names."""
+    kinds = [kind.__name__ for kind in type(error).__mro__ if kind.__name__.endswith("Error")]
+    return _json({"error": str(error), "kinds": kinds}, status)
 
 
 def _arguments(asked: SiteRequest) -> Arguments:

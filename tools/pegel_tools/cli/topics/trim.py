@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.plurals import counted, no_partition
+from pegel.runtime.plurals import counted
 from pegel_tools.cli.shared.options import cluster_options, connect, json_option
 from pegel_tools.cli.shared.output import echo, print_json, print_table
 from pegel_tools.cli.shared.vocabulary import partition_option, preview_options, time_option
@@ -54,6 +54,7 @@ async def trim(
     pegel topics trim orders --partition 0 --before-offset 1200 --execute
     """
     from pegel_tools.dry_run.rights import check_topic_rights
+    from pegel_tools.dry_run.trim import check_policy, delete_records, partitions_to_trim
 
     given = [before_offset is not None, before_time is not None, everything]
     if sum(given) != 1:
@@ -64,13 +65,13 @@ async def trim(
         )
 
     async with connect(bootstrap, timeout) as client:
-        found = await _partitions(client, name, only, timeout)
+        found = await partitions_to_trim(client, name, only, timeout)
         targets = await _targets(client, name, found, before_offset, before_time, timeout)
         starts = {p.partition: p.start_offset or 0 for p in found}
         if execute:
-            targets = await _delete(client, name, targets, timeout)
+            targets = await delete_records(client, name, targets, timeout)
         else:
-            await _check_policy(client, name, timeout)
+            await check_policy(client, name, timeout)
         if execute is False:
             await check_topic_rights(client, [name], "delete", timeout)
     rows = [
@@ -78,56 +79,6 @@ async def trim(
         for tp, offset in sorted(targets.items())
     ]
     _show(name, rows, execute=bool(execute), as_json=as_json)
-
-
-async def _delete(
-    client: AsyncClient, name: str, targets: dict[TopicPartition, int], timeout: float
-) -> dict[TopicPartition, int]:
-    from pegel.errors import BrokerError
-    from pegel.protocol.errors import ErrorCode
-
-    try:
-        return await client.admin.delete_records(targets, timeout=timeout)
-    except BrokerError as error:
-        if error.code is ErrorCode.POLICY_VIOLATION:
-            await _check_policy(client, name, timeout)
-        raise
-
-
-async def _check_policy(client: AsyncClient, name: str, timeout: float) -> None:
-    """Raise PegelError if brokers would refuse; their own error does not name the setting."""
-    from pegel.errors import AuthorizationError, PegelError
-
-    try:
-        asking = client.admin.topic_settings("cleanup.policy", [name], timeout=timeout)
-        policies = await if_supported(asking, {})
-    except AuthorizationError:  # deleting records does not need the right to describe configs
-        return
-    if name not in policies or "delete" in policies[name]:
-        return
-    raise PegelError(
-        f"topic {name} has cleanup.policy={policies[name]}, which does not allow trimming: delete "
-        "keys with `pegel produce --tombstones`, or first run `pegel topics alter "
-        f"{name} --set cleanup.policy=compact,delete --set retention.ms=-1 "
-        "--set retention.bytes=-1`"
-    )
-
-
-async def _partitions(
-    client: AsyncClient, name: str, only: int | None, timeout: float
-) -> list[PartitionDescription]:
-    from pegel.errors import PegelError
-
-    topic = await client.admin.describe_topic(name, offsets=True, timeout=timeout)
-    if topic.is_internal is True:
-        raise PegelError(f"{name} is an internal topic, whose records cannot be deleted")
-    found = [p for p in topic.partitions if only in {None, p.partition}]
-    if not found:
-        raise PegelError(no_partition(name, len(topic.partitions), only))
-    headless = [p.partition for p in found if p.end_offset is None]
-    if headless:
-        raise PegelError(f"{name}-{headless[0]} has no leader: `pegel explain {name}` shows why")
-    return found
 
 
 async def _targets(

@@ -22,7 +22,7 @@ from pegel.runtime.timeouts import end_tasks, time_limit
 from pegel.types import TopicPartition
 
 TOPIC = "try-it"
-_PARTITION = TopicPartition(TOPIC, 0)
+PARTITION = TopicPartition(TOPIC, 0)
 _INTERVAL = 0.005
 _WAITING_MAX = 4_000
 # Each point of the chart covers this many milliseconds; two minutes are kept.
@@ -91,7 +91,7 @@ class ProbeLoad:
             held = list(known[TOPIC].partitions[0].replicas)
             more = [broker for broker in brokers if broker not in held]
             replicas = [*held, *more][:wanted]
-            await admin.alter_reassignments({_PARTITION: replicas}, timeout=_TIMEOUT)
+            await admin.alter_reassignments({PARTITION: replicas}, timeout=_TIMEOUT)
         self.acks, self._marks = acks, bytearray()
         self._run_name = b"%x" % self._clock.wall_ms()
         self.on_look()
@@ -118,12 +118,12 @@ class ProbeLoad:
         run, acknowledged = self._run_name, bytes(self._marks)
         found = bytearray(len(acknowledged))
         client = self._connected()
-        ends = await client.admin.list_offsets({_PARTITION: LATEST}, timeout=_TIMEOUT)
+        ends = await client.admin.list_offsets({PARTITION: LATEST}, timeout=_TIMEOUT)
         async with (
-            client.consumer(partitions=[_PARTITION], offset_reset="earliest") as consumer,
+            client.consumer(partitions=[PARTITION], offset_reset="earliest") as consumer,
             time_limit(4 * _TIMEOUT),
         ):
-            while await consumer.position(_PARTITION) < ends[_PARTITION].offset:
+            while await consumer.position(PARTITION) < ends[PARTITION].offset:
                 batch = await consumer.next_batch(timeout=1.0)
                 if batch is not None:
                     for value in batch.values:

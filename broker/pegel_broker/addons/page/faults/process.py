@@ -20,7 +20,7 @@ from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import RealDisk, ThreadDiskQueue
 from pegel.runtime.network import Listener, RealNetwork, accept_at
 from pegel.runtime.parsing.ack_modes import parse_acks
-from pegel_broker.addons.page.faults.load import TOPIC, ProbeLoad
+from pegel_broker.addons.page.faults.load import PARTITION, TOPIC, ProbeLoad
 from pegel_broker.addons.page.faults.owner import OwnerLogin
 from pegel_broker.addons.page.faults.timeline import failure_timeline
 from pegel_broker.addons.page.routes import schemas_of
@@ -80,6 +80,7 @@ class FaultPage:
     def __init__(self, foreman: NodeControl, load: ProbeLoad, live: Live, clock: RealClock) -> None:
         self._foreman, self._load, self._live, self._clock = foreman, load, live, clock
         self._pressed: tuple[int, int, str] | None = None  # time, node, action
+        self._changed_ms = clock.wall_ms()  # when a node or the load was last switched
 
     def answers(self) -> Mapping[str, Answer]:
         return {
@@ -98,11 +99,12 @@ class FaultPage:
             at, node, act = self._pressed
             # With acks=0, writes continue whatever happens.
             heard = [] if self._load.acks == "0" else self._load.acknowledged_ms
-            steps = failure_timeline(at, node, TOPIC, self._live.news, heard)
+            steps = failure_timeline(at, node, PARTITION, self._live.news, heard)
             story = {"at_ms": at, "node": node, "act": act, "steps": steps}
         since = given.number("since", 0)
         return {
             "nodes": reply["nodes"],
+            "situation": self._situation(reply),
             "can_cut": IS_POSSIBLE,
             "story": story,
             "topic": TOPIC,
@@ -113,6 +115,10 @@ class FaultPage:
             },
         }
 
+    def _situation(self, reply: CommandResult) -> str:
+        """Return a text that changes with whatever outdates a count of the records."""
+        return json.dumps([self._changed_ms, reply["nodes"]])
+
     async def _order(self, _client: AsyncClient, given: Arguments) -> Mapping[str, object]:
         act, node = given.text("act"), given.number("node")
         if act not in set(NodeAction):
@@ -120,6 +126,7 @@ class FaultPage:
         if breaks := act in {NodeAction.KILL, NodeAction.PAUSE, NodeAction.CUT}:
             self._load.listen_anew()
             self._pressed = self._clock.wall_ms(), node, act
+        self._changed_ms = self._clock.wall_ms()
         reply = await self._foreman.order(act, node)
         if reply["error"]:
             if breaks:
@@ -128,6 +135,7 @@ class FaultPage:
         return {"nodes": reply["nodes"]}
 
     async def _switch(self, _client: AsyncClient, given: Arguments) -> Mapping[str, object]:
+        self._changed_ms = self._clock.wall_ms()
         if not given.has("on"):
             await self._load.stop()
             return {"on": False}
@@ -142,8 +150,9 @@ class FaultPage:
         return {"on": True}
 
     async def _count(self, _client: AsyncClient, _given: Arguments) -> Mapping[str, object]:
+        situation = self._situation(await self._foreman.order(NodeAction.TELL))
         try:
-            return {**await self._load.count()}
+            return {**await self._load.count(), "situation": situation}
         except (ConnectionFailedError, TimeoutError):
             raise ArgumentError("the records cannot be read now: start the brokers first") from None
 
@@ -184,7 +193,7 @@ async def _serve(
         )
 
     reader, writer = await asyncio.open_connection(sock=orders)
-    live = Live(open_client, clock, shows_groups=True)
+    live = Live(open_client, clock, shows_groups=True, apart=PARTITION)
     load = ProbeLoad(open_client, clock)
     foreman = NodeControl(reader, writer)
     workshop = FaultPage(foreman, load, live, clock)

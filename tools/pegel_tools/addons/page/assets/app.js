@@ -56,7 +56,7 @@ function App() {
     ${cluster.connection === "lost" && html`<p class="banner" role="alert">${t("connection.lostSince", { time: clockTime(cluster.lostAt) })}</p>`}
     ${cluster.connection === "live" && cluster.trouble && html`<p class="banner" role="alert">${t("trouble", { text: cluster.trouble })}</p>`}
     <main id="content" tabindex="-1">${(about || unknown) && html`
-      <${views[chosen]} about=${rest} asked=${asked} access=${about?.access ?? "look"} key=${`${chosen} ${language}`} />`}</main>`;
+      <${views[chosen]} about=${rest} asked=${asked} access=${about?.access ?? "look"} key=${chosen} />`}</main>`;
 }
 
 speak(language);

@@ -1,12 +1,20 @@
 // Questions and orders to the server that this page came from.
+import { has, t } from "./words.js";
 
 // Beside the scripts, wherever a proxy has put them.
 const API = new URL("../api/", import.meta.url);
 
+// The server's errors are English; another language says first what kind of error it is.
+function explained({ error, kinds = [] }) {
+  const kind = kinds.find((name) => has(`error.${name}`));
+  return kind ? t(`error.${kind}`, { error }) : error;
+}
+
 async function answer(sent) {
-  const response = await sent.catch((error) => { throw Object.assign(new Error(error.message), { isSilence: true }); });
-  const found = await response.json().catch(() => ({ error: `${response.status} ${response.statusText}` }));
-  if (!response.ok) throw new Error(found.error ?? response.statusText);
+  const response = await sent.catch(() => { throw Object.assign(new Error(t("request.silence")), { isSilence: true }); });
+  if (response.status === 401) throw new Error(t("request.login"));
+  const found = await response.json().catch(() => null);
+  if (!response.ok || !found) throw new Error(found?.error ? explained(found) : t("request.failed", response));
   return found;
 }
 

@@ -2,19 +2,23 @@
 import { html, useState } from "./view.js";
 import { order } from "./ask.js";
 import { Problem, Table } from "./parts.js";
-import { t } from "./words.js";
+import { has, t } from "./words.js";
 
-/** ``about`` is what is changed; ``children`` are fields of the form, which call ``onEdit``. */
-export function Change({ what, about, children, onDone, turn = "" }) {
+// The server's previews are English; names of settings and topics stay as they are.
+const worded = (text) => (has(`line.${text}`) ? t(`line.${text}`) : text);
+const cells = ([name, before, after]) => [worded(name), before ?? "–", name === "topic" ? after ?? "–" : worded(after ?? "–")];
+
+/** ``about`` is what is changed; ``children`` are fields of the form. */
+export function Change({ what, about, children, onDone, isUnchanged = false }) {
   const [plan, setPlan] = useState(null);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
-  const key = JSON.stringify([about, turn]);
+  const key = JSON.stringify([about, isUnchanged]);
   const give = async (execute) => {
     setError("");
     setBusy(true);
     try {
-      const told = await order(what, { ...about, execute });
+      const told = isUnchanged ? { lines: [] } : await order(what, { ...about, execute });
       setPlan({ ...told, key });
       if (execute) onDone?.();
     } catch (failure) {
@@ -29,11 +33,18 @@ export function Change({ what, about, children, onDone, turn = "" }) {
       ${children}<button class="button" disabled=${busy}>${t(`change.${what}`)} …</button>
     </form>
     <${Problem} text=${error} />
-    ${shown && html`
+    ${shown?.lines.length === 0 && html`<p class="quiet" role="status">${t("change.none")}</p>`}
+    ${shown?.lines.length > 0 && html`
       <${Table} label=${t(`change.${what}`)} head=${["what", "before", "after"].map((name) => t(`column.${name}`))}
-        rows=${shown.lines.map(([name, before, after]) => [name, before ?? "–", after ?? "–"])} />
+        rows=${shown.lines.map(cells)} />
       ${shown.executed ? html`<p class="good" role="status">${t("change.done")}</p>`
         : html`<button class="button danger" disabled=${busy} onClick=${() => give(true)}>${t(`change.${what}`)}</button>`}`}`;
+}
+
+// ``a=1 b = 2, c=x,y``: a setting ends where the next name with an equals sign begins.
+function pairs(text) {
+  return text.trim().replace(/\s*=\s*/g, "=").split(/[\s,;]+(?=[\w.]+=)/).filter(Boolean)
+    .map((pair) => [pair.split("=")[0], pair.split("=").slice(1).join("=")]);
 }
 
 export function CreateTopic() {
@@ -41,7 +52,7 @@ export function CreateTopic() {
   const set = (name) => (event) => setWish({ ...wish, [name]: event.target.value });
   const about = {
     topic: wish.topic, partitions: Number(wish.partitions || -1), replicas: Number(wish.replicas || -1),
-    settings: wish.settings.split(/\s+/).filter(Boolean).map((pair) => [pair.split("=")[0], pair.split("=").slice(1).join("=")]),
+    settings: pairs(wish.settings),
   };
   return html`<details><summary>${t("change.create_topic")}</summary>
     <${Change} what="create_topic" about=${about}>
@@ -56,13 +67,14 @@ export function CreateTopic() {
 export function AlterSetting({ what, about, settings, onDone }) {
   const open = settings.filter((s) => !s.read_only);
   const [name, setName] = useState(open[0]?.name ?? "");
-  const [value, setValue] = useState("");
+  const [typed, setTyped] = useState(null); // null until the field is edited
+  const value = typed ?? open.find((s) => s.name === name)?.value ?? "";
   return html`
-    <${Change} what=${what} about=${{ ...about, name, value: value === "" ? null : value }} onDone=${onDone}>
-      <select aria-label=${t("column.setting")} value=${name} onChange=${(event) => setName(event.target.value)}>
+    <${Change} what=${what} about=${{ ...about, name, value: value === "" ? null : value }} isUnchanged=${typed === null} onDone=${onDone}>
+      <select aria-label=${t("column.setting")} value=${name} onChange=${(event) => { setName(event.target.value); setTyped(null); }}>
         ${open.map((s) => html`<option value=${s.name}>${s.name}</option>`)}
       </select>
-      <input type="text" aria-label=${t("column.value")} placeholder=${t("change.default")} value=${value} onInput=${(event) => setValue(event.target.value)} />
+      <input type="text" aria-label=${t("column.value")} placeholder=${t("change.default")} value=${value} onInput=${(event) => setTyped(event.target.value)} />
     <//>`;
 }
 

@@ -1,11 +1,12 @@
 // The gauges: one partition in a row, its replicas side by side, and the water level across them.
 import { html, useEffect, useRef, useState } from "./view.js";
-import { rateOf } from "./live.js";
+import { cluster, rateOf } from "./live.js";
 import { ask } from "./ask.js";
+import { sentence as newsSentence } from "./news.js";
 import { Advice, Unchecked } from "./parts.js";
 import { replicaState } from "./replicas.js";
 import { height, staff } from "./scale.js";
-import { clockTime, compact, number, sentence, t } from "./words.js";
+import { clockTime, compact, has, number, sentence, t } from "./words.js";
 
 const percent = (share) => `${(share * 100).toFixed(2)}%`;
 
@@ -78,14 +79,22 @@ function Why({ p }) {
   }, [p.topic, p.number, p.epoch, p.isr.join()]);
   if (!told) return html`<div class="why"><p class="quiet">${t("why.asking")}</p></div>`;
   if (told.error) return html`<div class="why"><p class="bad">${told.error}</p></div>`;
+  const english = { why: `${sentence(told.why)}.`, next: [...told.outlook, ...told.rebuilds.flatMap((one) => one.lines)].map(sentence) };
+  // Another language builds its sentences from the facts, and offers the server's details below them.
+  const isTranslated = has("explain.why");
+  const election = told.events.findLast((e) => e.kind === "partition changed" && e.leader !== e.old_leader);
+  const facts = { ...told, name: p.name, epoch: p.epoch, undecided: cluster.undecided, election: election && newsSentence(election) };
+  const { why, next } = isTranslated ? { why: t("explain.why", facts), next: t("explain.next", facts) } : english;
+  const lines = (all) => html`<ul>${all.map((line) => html`<li><${Advice} text=${line} /></li>`)}</ul>`;
   return html`
     <div class="why">
-      <p class="reason">${sentence(told.why)}.</p>
+      <p class="reason">${why}</p>
       <h4>${t("why.next")}</h4>
-      <ul>${[...told.outlook, ...told.rebuilds.flatMap((one) => one.lines)].map((line) => html`<li><${Advice} text=${sentence(line)} /></li>`)}</ul>
+      ${lines(next)}
+      ${isTranslated && html`<details><summary>${t("explain.details")}</summary><div lang="en">${lines([english.why, ...english.next])}</div></details>`}
       <${Unchecked} gaps=${told.unchecked} />
-      ${told.timeline.length > 0 && html`
+      ${told.events.length > 0 && html`
         <h4>${t("why.timeline")}</h4>
-        <ol>${told.timeline.map((e) => html`<li><time>${clockTime(e.at_ms, { fine: true })}</time> ${e.text}</li>`)}</ol>`}
+        <ol>${told.events.map((e) => html`<li><time>${clockTime(e.at_ms, { fine: true })}</time> ${isTranslated ? newsSentence(e) : e.text}</li>`)}</ol>`}
     </div>`;
 }

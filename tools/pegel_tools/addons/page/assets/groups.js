@@ -2,7 +2,7 @@
 import { html, useState } from "./view.js";
 import { order } from "./ask.js";
 import { Change } from "./changes.js";
-import { Name, Problem, Table, Unchecked, useAnswer } from "./parts.js";
+import { Lag, Name, Problem, Table, Unchecked, useAnswer } from "./parts.js";
 import { compare } from "./replicas.js";
 import { number, span, t } from "./words.js";
 
@@ -27,9 +27,9 @@ function All() {
         ${["group", "lag"].map((name) => html`<option value=${name}>${t(`column.${name}`)}</option>`)}
       </select></label>
     </form>
-    ${found && html`<${Table} label=${t("nav.groups")} right=${[3, 4]} empty=${t(text || found.unchecked?.length ? "nothing.found" : "groups.none")}
+    ${found && html`<${Table} label=${t("nav.groups")} right=${[3, 4]} empty=${t(found.unchecked?.length ? "groups.noneKnown" : text ? "groups.notFound" : "groups.none")}
       head=${["group", "state", "type", "members", "lag"].map((key) => t(`column.${key}`))}
-      rows=${groups.map((g) => [html`<a href=${`#/groups/${encodeURIComponent(g.group)}`}>${g.group}</a>`, g.state, g.type, number(g.members), html`<span class=${g.lag ? "warn" : ""}>${number(g.lag)}</span>`])} />`}`;
+      rows=${groups.map((g) => [html`<a href=${`#/groups/${encodeURIComponent(g.group)}`}>${g.group}</a>`, g.state, g.type, number(g.members), html`<${Lag} group=${g} />`])} />`}`;
 }
 
 function Group({ name, access }) {
@@ -37,7 +37,8 @@ function Group({ name, access }) {
   const partitions = found?.partitions ?? [];
   const behind = partitions.reduce((sum, p) => sum + (p.lag ?? 0), 0);
   // A partition without a leader may have unread records.
-  const isUnknown = !behind && partitions.some((p) => p.lag === null);
+  const unknown = partitions.filter((p) => p.lag === null).map((p) => `${p.topic}-${p.partition}`);
+  const total = !unknown.length ? number(behind) : behind ? t("atLeast", { n: number(behind) }) : "?";
   // The members of a share group have every partition together.
   const isShare = found?.type === "share";
   return html`
@@ -45,7 +46,8 @@ function Group({ name, access }) {
     <${Name} text=${name} />
     <${Problem} text=${error} />
     ${found && html`
-      <p class="lead">${found.state} · ${found.type} · ${t("groups.members", { n: found.members.length })} · <strong class=${behind || isUnknown ? "warn" : "good"}>${t(isShare ? "groups.left" : "groups.behind", { n: isUnknown ? "?" : number(behind) })}</strong></p>
+      <p class="lead">${found.state} · ${found.type} · ${t("groups.members", { n: found.members.length })} · <strong class=${behind || unknown.length ? "warn" : "good"}>${t(isShare ? "groups.left" : "groups.behind", { n: total })}</strong></p>
+      ${unknown.length > 0 && html`<p class="warn" role="status">${t("groups.unknown", { partitions: unknown.join(", ") })}</p>`}
       ${isShare && html`<${Totals} partitions=${partitions} /><${Failures} partitions=${partitions} />`}
       <${Table} label=${t("column.partitions")} right=${isShare ? [1, 2, 3, 4, 5, 6, 7, 8, 9, 10] : [1, 2, 3, 4, 5]}
         head=${["topic", "partition", ...(isShare ? ["left", ...Object.keys(JOBS), "again", "oldestJob", "read", "end"] : ["lag", "age", "read", "end", "member"])].map((key) => t(`column.${key}`))}
@@ -100,17 +102,21 @@ function Reset({ name, topics, hasMembers, onDone }) {
   const [wish, setWish] = useState({ to: "earliest", topic: "", value: "" });
   const [plan, setPlan] = useState(null);
   const [error, setError] = useState("");
+  const [busy, setBusy] = useState(false);
   const set = (key) => (event) => { setWish({ ...wish, [key]: event.target.value }); setPlan(null); };
   const ask = async (execute) => {
     setError("");
+    setBusy(true);
     try {
       const value = wish.to === "time" ? new Date(wish.value).toISOString() : Number(wish.value);
-      setPlan(await order("reset", { group: name, ...wish, value, execute }));
+      const offsets = execute ? plan.offsets.map((o) => [`${o.topic}-${o.partition}`, String(o.after)]) : [];
+      setPlan(await order("reset", { group: name, ...wish, value, offsets, execute }));
       if (execute) onDone();
     } catch (failure) {
       setPlan(null);
       setError(failure.message);
     }
+    setBusy(false);
   };
   const needs = { offset: "number", shift: "number", time: "datetime-local" }[wish.to];
   return html`
@@ -123,7 +129,7 @@ function Reset({ name, topics, hasMembers, onDone }) {
         <label>${t("column.topic")} <select value=${wish.topic} onChange=${set("topic")}>
           <option value="">${t("all")}</option>${topics.map((topic) => html`<option value=${topic}>${topic}</option>`)}
         </select></label>
-        <button class="button">${t("reset.preview")}</button>
+        <button class="button" disabled=${busy}>${t("reset.preview")}</button>
       </form>
       ${hasMembers && html`<p class="warn">${t("reset.members")}</p>`}
       <${Problem} text=${error} />
@@ -132,6 +138,6 @@ function Reset({ name, topics, hasMembers, onDone }) {
           head=${["topic", "partition", "before", "after", "change"].map((key) => t(`column.${key}`))}
           rows=${plan.offsets.map((o) => [o.topic, o.partition, number(o.before), number(o.after), o.before === null ? t("reset.new") : `${o.after > o.before ? "+" : ""}${(o.after - o.before).toLocaleString("en")}`])} />
         ${plan.executed ? html`<p class="good" role="status">${t("reset.done")}</p>`
-          : html`<button class="button danger" onClick=${() => ask(true)}>${t("reset.execute")}</button>`}`}
+          : html`<button class="button danger" disabled=${busy} onClick=${() => ask(true)}>${t("reset.execute")}</button>`}`}
     </section>`;
 }

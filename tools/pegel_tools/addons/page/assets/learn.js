@@ -48,11 +48,11 @@ export function Learn({ about: [chosen] }) {
   const give = async (what, about) => {
     const name = about.node ?? what;
     setError("");
+    setCount(null);
     setBusy((all) => ({ ...all, [name]: true }));
     try {
       const told = await order(what, about);
       if (what === "count") setCount(told);
-      else if (what === "load") setCount(null);
     } catch (failure) {
       setError(failure.message);
     }
@@ -76,7 +76,7 @@ export function Learn({ about: [chosen] }) {
           <${Chart} points=${shop.points} marks=${marksOf(shop.story)} now=${now} />
         </section>
         <${Problem} text=${error} />
-        <${Story} shop=${shop} p=${p} count=${count} busy=${busy.count} give=${give} undecided=${cluster.undecided} now=${now} />
+        <${Story} shop=${shop} p=${p} count=${count?.situation === shop.situation ? count : null} busy=${busy.count} give=${give} undecided=${cluster.undecided} now=${now} />
       </div>
     </div>`;
 }
@@ -134,7 +134,7 @@ function Story({ shop, p, count, busy, give, undecided, now }) {
   if (!story && !p) return null;
   const why = pause(shop, p, undecided, now);
   // Without acknowledgements nobody knows more than what was sent.
-  const result = count && `${count.lost ? "count.lost" : "count.none"}${load.acks === "0" ? ".sent" : ""}`;
+  const result = count?.acknowledged ? `${count.lost ? "count.lost" : "count.none"}${load.acks === "0" ? ".sent" : ""}` : "count.nothing";
   return html`
     <section class="card story" aria-live="polite">
       ${story && html`
@@ -142,6 +142,6 @@ function Story({ shop, p, count, busy, give, undecided, now }) {
         <ol>${story.steps.map((s) => html`<li class=${s.what}><b>${s.ms ? `+${number(s.ms)} ms` : "0"}</b><span>${t(`story.${s.what}`, s)}</span></li>`)}</ol>
         ${why && html`<p class="quiet">${t(why)}</p>`}`}
       ${p && html`<p><button class="button" disabled=${busy} onClick=${() => give("count", {})}>${t("count")}</button>
-        ${count && html` <strong role="status" class=${count.lost ? "bad" : "good"}>${t(result, { lost: number(count.lost), acknowledged: number(count.acknowledged) })}</strong>`}</p>`}
+        ${count && html` <strong role="status" class=${count.lost ? "bad" : count.acknowledged ? "good" : "quiet"}>${t(result, { lost: number(count.lost), acknowledged: number(count.acknowledged) })}</strong>`}</p>`}
     </section>`;
 }

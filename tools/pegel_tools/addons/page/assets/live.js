@@ -9,6 +9,7 @@ const LOST_MS = 1800; // without an answer
 const SILENCE_MS = 3000; // the longest wait for one answer
 const HIDDEN_MS = 20_000; // in the background
 const NEWS_KEPT = 200;
+const RATE_S = 2; // rates are averages over about this time
 
 export const cluster = {
   connection: "connecting", // then "live", and "lost" while nobody answers
@@ -53,17 +54,19 @@ export function partitions() {
 }
 
 // One partition, as ``Row`` of view.py has it, with the rate of what is committed.
-function partition(topic, row, last, now) {
+// ``seenAt`` is the server's time in seconds, because one poll may bring several updates.
+function partition(topic, row, last, seenAt) {
   const [number, leader, epoch, replicas, isr, start, committed, ends, size] = row;
-  const found = { topic, number, leader, epoch, replicas, isr, start, committed, ends, size };
+  const found = { topic, number, leader, epoch, replicas, isr, start, committed, ends, size, seenAt };
   found.name = `${topic}-${number}`;
   found.end = Math.max(committed, ...ends);
-  found.movedAt = now;
+  found.movedAt = performance.now();
   found.rate = 0;
-  if (last) {
-    const seconds = Math.min(Math.max((now - last.movedAt) / 1000, 0.05), 10);
-    const rate = Math.max(0, committed - last.committed) / seconds;
-    found.rate = last.rate > 0 ? last.rate * 0.6 + rate * 0.4 : rate;
+  if (last && last.committed >= 0 && seenAt >= last.seenAt) {
+    // A sample weighs as much as it lasted, so a burst between two quick looks is not overrated.
+    const seconds = Math.min(Math.max(seenAt - last.seenAt, 0.001), 10);
+    const weight = last.rate === 0 && seconds > RATE_S / 4 ? 1 : 1 - Math.exp(-seconds / RATE_S);
+    found.rate = last.rate * (1 - weight) + weight * Math.max(0, committed - last.committed) / seconds;
   }
   return found;
 }
@@ -75,8 +78,7 @@ export function rateOf(p, now = performance.now()) {
 }
 
 // ``known`` is false where nothing was heard for a while: then nobody knows how fast it went.
-function take(told, whole, known) {
-  const now = performance.now();
+function take(told, seenAt, whole, known) {
   if (told.brokers) {
     cluster.id = told.cluster;
     cluster.controller = told.controller;
@@ -88,15 +90,15 @@ function take(told, whole, known) {
   for (const [name, rows] of Object.entries(told.topics ?? {})) {
     const old = before.get(name);
     const found = whole ? new Map() : old ?? new Map();
-    for (const row of rows) found.set(row[0], partition(name, row, known ? old?.get(row[0]) : undefined, now));
+    for (const row of rows) found.set(row[0], partition(name, row, known ? old?.get(row[0]) : undefined, seenAt));
     cluster.topics.set(name, found);
   }
   for (const name of told.gone ?? []) cluster.topics.delete(name);
 }
 
 function onUpdate(told, known) {
-  if (told.view) take(told.view, true, known);
-  if (told.changes) take(told.changes, false, true);
+  if (told.view) take(told.view, told.seen_at, true, known);
+  if (told.changes) take(told.changes, told.seen_at, false, true);
   if (told.view && told.news) cluster.news = told.news;
   else if (told.news) cluster.news = [...cluster.news, ...told.news].slice(-NEWS_KEPT);
   if (told.verdict) cluster.verdict = told.verdict;

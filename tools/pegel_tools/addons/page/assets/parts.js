@@ -1,7 +1,7 @@
 // Small parts that several views have.
 import { html, useEffect, useState } from "./view.js";
 import { ask } from "./ask.js";
-import { bytes, t } from "./words.js";
+import { bytes, number, t } from "./words.js";
 
 const ASK_AGAIN_S = 3; // where nobody answered
 
@@ -52,6 +52,17 @@ export function Problem({ text }) {
 /** What the server could not look at, as ``unchecked.py`` tells it. */
 export function Unchecked({ gaps = [] }) {
   return gaps.map((gap) => html`<p class="warn unchecked" role="status">${t("unchecked", gap)}</p>`);
+}
+
+/** A lag, marked as a lower bound if some of its partitions are unknown. */
+export function Lag({ group }) {
+  const text = group.lag_is_partial && group.lag !== null ? t("atLeast", { n: number(group.lag) }) : number(group.lag);
+  return html`<span class=${group.lag || group.lag_is_partial ? "warn" : ""}>${text}</span>`;
+}
+
+/** Says so if a table has only the first of its rows. */
+export function Cut({ shown, all }) {
+  return all > shown && html`<p class="quiet">${t("cut", { shown: number(shown), all: number(all) })}</p>`;
 }
 
 // A narrow column breaks names after their dots.

@@ -1,17 +1,11 @@
-// Records of a topic: page by page, by place, time, key or text; as they come; and a new one.
-import { html, useEffect, useRef, useState } from "./view.js";
-import { ask, link, order } from "./ask.js";
+// Records of a topic: page by page, by place, time, key or text; and as they come.
+import { html, useEffect, useState } from "./view.js";
+import { link } from "./ask.js";
+import { isSearch, useListing } from "./listing.js";
 import { Content, Problem } from "./parts.js";
 import { clockTime, number, t } from "./words.js";
 
-const FOLLOW_MS = 1000;
-const KEPT = 500;
-const AT_ONCE = 200;
-
-const written = (cursor) => Object.entries(cursor).map((pair) => pair.join(":")).join(",");
-
 const NOTHING = { at: "newest", partition: "", value: "", key: "", text: "", field: "" };
-const isSearch = (wish) => Boolean(wish.key || wish.text || wish.field);
 
 /** The address that shows the same: only what differs from a topic that was just opened. */
 function address(topic, wish) {
@@ -19,83 +13,38 @@ function address(topic, wish) {
   return `#/topics/${encodeURIComponent(topic)}${asked.length ? `?${new URLSearchParams(asked)}` : ""}`;
 }
 
-export function Records({ topic, asked, partitions, access }) {
+/** ``edits`` counts what this page has written to the topic, or deleted from it. */
+export function Records({ topic, asked, partitions, access, edits }) {
   const [wish, setWish] = useState({ ...NOTHING, ...asked });
-  const [found, setFound] = useState({ records: [], cursor: null, atEnd: false, scanned: 0, left: 0 });
-  const [state, setState] = useState({ busy: false, error: "" });
+  const { list, busy, error, load, more, follow, stop } = useListing(topic, wish);
   const [follows, setFollows] = useState(false);
-  const [skipped, setSkipped] = useState(0);
-  const [heldBack, setHeldBack] = useState([]); // the partitions with an open transaction
-  const turn = useRef(0);
   const reads = access !== "look";
-
-  // A search goes on until it has found something, has read everything, or is stopped.
-  const load = async (more) => {
-    const mine = ++turn.current;
-    setState({ busy: true, error: "" });
-    try {
-      if (wish.at === "time" && !wish.value) throw new Error(t("records.noTime"));
-      const value = wish.at === "time" ? new Date(wish.value).toISOString() : wish.value;
-      let last = more ? found : { records: [], cursor: null, scanned: 0 };
-      const wanted = last.records.length + 1;
-      do {
-        const page = await ask("records", { topic, ...wish, value: ["time", "offset"].includes(wish.at) ? value : "", cursor: last.cursor ? written(last.cursor) : "" });
-        if (mine !== turn.current) return;
-        last = {
-          records: [...last.records, ...page.records], cursor: page.cursor,
-          atEnd: page.at_end, scanned: last.scanned + page.scanned, left: page.left,
-        };
-        setFound(last);
-        setHeldBack(page.held_back);
-      } while (isSearch(wish) && !last.atEnd && last.records.length < wanted);
-      setState({ busy: false, error: "" });
-    } catch (error) {
-      if (mine === turn.current) setState({ busy: false, error: error.message });
-    }
-  };
-  const stop = () => { turn.current += 1; setState({ busy: false, error: "" }); };
-  useEffect(() => { if (reads) load(false); return stop; }, [topic, reads]);
+  useEffect(() => { if (reads && !follows) load(list.wish); }, [reads, edits]);
   const show = (event) => {
     event.preventDefault();
     setFollows(false);
     const next = address(topic, wish);
-    if (next === location.hash) load(false);
+    if (next === location.hash) load(wish);
     else location.hash = next; // which shows it
   };
+  const toggle = ({ target }) => {
+    setFollows(target.checked);
+    if (!target.checked) return stop();
+    setWish({ ...wish, at: "newest" });
+    return follow(wish);
+  };
 
-  // As they come: from the end that is known on, the newest on top.
-  useEffect(() => {
-    if (!follows) return undefined;
-    let current = true;
-    let timer;
-    let cursor = null;
-    stop();
-    setSkipped(0);
-    const next = async () => {
-      try {
-        const page = await ask("records", { topic, partition: wish.partition, key: wish.key, text: wish.text, field: wish.field, at: "now", limit: AT_ONCE, cursor: cursor ? written(cursor) : "" });
-        if (!current) return;
-        setHeldBack(page.held_back);
-        // More arrive than anybody could read: go on with the newest.
-        const isLate = page.left > AT_ONCE && !isSearch(wish);
-        if (isLate) setSkipped((n) => n + page.left);
-        cursor = isLate ? null : page.cursor;
-        if (page.records.length) {
-          setFound((last) => ({ ...last, records: [...page.records.reverse(), ...last.records].slice(0, KEPT) }));
-        }
-        setState({ busy: false, error: "" });
-      } catch (error) {
-        if (current) setState({ busy: false, error: error.message });
-      }
-      if (current) timer = setTimeout(next, FOLLOW_MS);
-    };
-    next();
-    return () => { current = false; clearTimeout(timer); };
-  }, [follows, topic]);
+  // The list is compared with the live state of the partitions, so that it never looks current when it is not.
+  const starts = new Map(partitions.map((p) => [p.number, p.start]));
+  const records = list.records.filter((r) => !(r.offset < starts.get(r.partition)));
+  const readable = partitions.filter((p) => p.leader >= 0 && ["", String(p.number)].includes(list.wish.partition) && !list.heldBack.includes(p.number));
+  const isOutdated = list.cursor && !follows && readable.some((p) => p.committed > (list.ends[p.number] ?? 0) || list.withoutLeader.includes(p.number));
+  const isWhole = list.atEnd && ["newest", "oldest"].includes(list.wish.at) && !list.withoutLeader.length && !list.heldBack.length;
+  const scanned = isWhole ? "records.scanned.all" : list.left ? "records.scanned.of" : "records.scanned";
 
   const set = (name) => (event) => setWish({ ...wish, [name]: event.target.value });
   // What is to say of many is said once.
-  const remarks = [...new Set(found.records.flatMap((r) => [r.key?.remark, r.value?.remark]).filter(Boolean))].slice(0, 3);
+  const remarks = [...new Set(records.flatMap((r) => [r.key?.remark, r.value?.remark]).filter(Boolean))].slice(0, 3);
   if (!reads) return html`<p class="quiet">${t("records.notHere")}</p>`;
   return html`
     <section class="card" aria-label=${t("records")}>
@@ -111,34 +60,38 @@ export function Records({ topic, asked, partitions, access }) {
         <input type="text" placeholder=${t("records.key")} aria-label=${t("records.key")} value=${wish.key} onInput=${set("key")} />
         <input type="search" placeholder=${t("records.text")} aria-label=${t("records.text")} value=${wish.text} onInput=${set("text")} />
         <input type="text" placeholder=${t("records.field")} aria-label=${t("records.field")} pattern=".+=.*" title="customer.id=42" value=${wish.field} onInput=${set("field")} />
-        <button class="button" disabled=${state.busy}>${t("records.show")}</button>
-        <label><input type="checkbox" checked=${follows} onChange=${(event) => setFollows(event.target.checked)} /> ${t("records.follow")}</label>
+        <button class="button" disabled=${busy}>${t("records.show")}</button>
+        <label><input type="checkbox" checked=${follows} onChange=${toggle} /> ${t("records.follow")}</label>
       </form>
-      <${Problem} text=${state.error} />
-      ${heldBack.length > 0 && html`<p class="quiet" role="status">${t("records.heldBack", { partitions: heldBack.join(", ") })}</p>`}
+      <${Problem} text=${error} />
+      ${list.withoutLeader.length > 0 && html`<p class="warn" role="status">${t("records.withoutLeader", { partitions: list.withoutLeader.join(", ") })}</p>`}
+      ${list.heldBack.length > 0 && html`<p class="quiet" role="status">${t("records.heldBack", { partitions: list.heldBack.join(", ") })}</p>`}
+      ${isOutdated && html`<p class="quiet" role="status">${t("records.outdated")} <button class="link" disabled=${busy} onClick=${() => load(list.wish)}>${t("records.reload")}</button></p>`}
       ${remarks.map((text) => html`<p class="quiet">${text}</p>`)}
-      ${found.records.length > 0 && html`<p class="records-head" aria-hidden="true"><span>${t("records.place")}</span><span>${t("records.written")}</span><span>${t("column.key")}</span><span>${t("column.value")}</span></p>`}
+      ${records.length > 0 && html`<p class="records-head" aria-hidden="true"><span>${t("records.place")}</span><span>${t("records.written")}</span><span>${t("column.key")}</span><span>${t("column.value")}</span></p>`}
       <ol class="records">
-        ${found.records.map((r) => html`<${Record} key=${`${r.partition}:${r.offset}`} topic=${topic} r=${r} isOpen=${asked.offset === `${r.partition}:${r.offset}`} />`)}
+        ${records.map((r) => html`<${Record} key=${`${r.partition}:${r.offset}`} topic=${topic} r=${r} isOpen=${asked.offset === `${r.partition}:${r.offset}`} />`)}
       </ol>
-      ${!state.busy && !found.records.length && !state.error && html`<p class="empty">${t("records.none")}</p>`}
+      ${!busy && list.atEnd && !records.length && !error && html`<p class="empty">${t("records.none")}</p>`}
       <p class="quiet">
-        ${found.cursor && !found.atEnd && !follows && html`<button class="button" disabled=${state.busy} onClick=${() => load(true)}>${t("records.more")}</button> `}
-${isSearch(wish) && found.cursor && html`<span role="status">${t("records.scanned", { n: number(found.scanned), left: found.left, all: number(found.scanned + found.left) })}</span> `}
-        ${state.busy && isSearch(wish) && html`<button class="button" onClick=${stop}>${t("records.stop")}</button>`}
-        ${found.records.length > 0 && html` <button class="link" onClick=${() => saveAll(topic, found.records)}>${t("records.save")}</button> `}
-        ${follows && skipped > 0 && html`<span class="warn" role="status">${t("records.skipped", { n: number(skipped) })}</span>`}
+        ${list.cursor && !list.atEnd && !follows && html`<button class="button" disabled=${busy} onClick=${more}>${t("records.more")}</button> `}
+        ${isSearch(list.wish) && list.cursor && html`<span role="status">${t(scanned, { n: number(list.scanned), all: number(list.scanned + list.left) })}</span> `}
+        ${busy && isSearch(wish) && html`<button class="button" onClick=${stop}>${t("records.stop")}</button>`}
+        ${records.length > 0 && html` <button class="link" onClick=${() => saveAll(topic, records)}>${t("records.save")}</button> ${t("records.saved", { n: records.length })} `}
+        ${follows && list.skipped > 0 && html`<span class="warn" role="status">${t("records.skipped", { n: number(list.skipped) })}</span>`}
       </p>
     </section>`;
 }
 
-// The records as they are shown, one on each line; with "cut" where something is longer than that.
+// The records as they are shown, one on each line; with "cut" where something is longer than that,
+// and with "hex" where bytes that are no text are written in hexadecimal.
 function saveAll(topic, records) {
   const text = (content) => content && content.text;
+  const isAny = (r, test) => [r.key, r.value, ...r.headers.map(([, value]) => value)].some((content) => content && test(content)) || undefined;
   const lines = records.map((r) => JSON.stringify({
     partition: r.partition, offset: r.offset, timestamp: r.timestamp, key: text(r.key), value: text(r.value),
     headers: r.headers.map(([name, value]) => [name, text(value)]),
-    cut: [r.key, r.value, ...r.headers.map(([, value]) => value)].some((content) => content?.cut) || undefined,
+    cut: isAny(r, (content) => content.cut), hex: isAny(r, (content) => content.kind === "hex"),
   }));
   const file = URL.createObjectURL(new Blob(lines.map((line) => `${line}\n`)));
   Object.assign(document.createElement("a"), { href: file, download: `${topic}.jsonl` }).click();
@@ -170,41 +123,4 @@ function Record({ topic, r, isOpen }) {
           <dt></dt><dd><a href=${address(topic, own)}>${t("record.address")}</a></dd>
         </dl>`}
     </li>`;
-}
-
-export function Produce({ topic, partitions }) {
-  const [wish, setWish] = useState({ key: "", value: "", partition: "", headers: "", empty: false });
-  const [told, setTold] = useState(["", ""]);
-  const [busy, setBusy] = useState(false); // a second press would write it twice
-  const set = (name) => (event) => setWish({ ...wish, [name]: event.target.value });
-  const send = async (event) => {
-    event.preventDefault();
-    setBusy(true);
-    try {
-      const headers = wish.headers.split("\n").filter((line) => line.trim()).map((line) => {
-        const at = line.indexOf(":");
-        return at < 0 ? [line.trim(), ""] : [line.slice(0, at).trim(), line.slice(at + 1).trim()];
-      });
-      const { partition, offset } = await order("produce", { topic, key: wish.key, value: wish.empty ? null : wish.value, partition: wish.partition, headers });
-      setTold([t("produce.done", { partition, offset: number(offset) }), ""]);
-    } catch (error) {
-      setTold(["", error.message]);
-    }
-    setBusy(false);
-  };
-  return html`
-    <details class="produce"><summary>${t("produce")}</summary>
-      <form onSubmit=${send}>
-        <label>${t("column.key")} <input type="text" value=${wish.key} onInput=${set("key")} /></label>
-        <label>${t("column.partition")} <select value=${wish.partition} onChange=${set("partition")}>
-          <option value="">${t("produce.byKey")}</option>${partitions.map((p) => html`<option value=${p.number}>${p.number}</option>`)}
-        </select></label>
-        <label class="wide">${t("column.value")} <textarea rows="4" disabled=${wish.empty} value=${wish.value} onInput=${set("value")}></textarea></label>
-        <label class="wide">${t("produce.headers")} <textarea rows="2" placeholder="name: value" value=${wish.headers} onInput=${set("headers")}></textarea></label>
-        <label><input type="checkbox" checked=${wish.empty} onChange=${(event) => setWish({ ...wish, empty: event.target.checked })} /> ${t("produce.empty")}</label>
-        <button class="button" disabled=${busy}>${t("produce.send")}</button>
-        <span class="good" role="status">${told[0]}</span>
-      </form>
-      <${Problem} text=${told[1]} />
-    </details>`;
 }

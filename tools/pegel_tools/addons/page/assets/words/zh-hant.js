@@ -14,6 +14,17 @@ const because = ({ causes }) => {
   return told.length ? `（${told.join("；")}）` : "";
 };
 
+const failed = (summary) => ({ error }) => `${summary}（${error}）`;
+
+function nextFailure({ leader, next_leader: heir, failures_to_no_writes: spare, failures_to_offline: left, undecided }) {
+  if (leader < 0) return "在有資格領導的副本回來之前，無法寫入或讀取。";
+  if (undecided) return spare ? "寫入會繼續，直到有同步副本故障。" : "在有 controller 值勤之前，無法寫入。";
+  if (!spare) return "同步副本少於 min.insync.replicas：acks=all 的寫入會被拒絕，仍然可以讀取。";
+  if (left === 1) return "再故障一次，它就會離線。";
+  const next = heir < 0 ? "沒有其他副本可以領導" : `下一個 leader 會是 broker ${heir}`;
+  return spare === 1 ? `再故障一次，acks=all 的寫入就會停止；${next}。` : `再故障 ${spare - 1} 次仍可寫入；${next}。`;
+}
+
 export const zh = {
   "nav.picture": "水位",
   "nav.skip": "跳到內容",
@@ -23,6 +34,28 @@ export const zh = {
   "connection.lost": "連線中斷",
   "connection.lostSince": ({ time }) => `這個節點自 ${time} 起沒有回應。畫面停在當時的狀態；一有節點回應，頁面就會自動繼續。`,
   "trouble": ({ text }) => `無法讀取叢集：${text}`,
+  "request.silence": "這個頁面的伺服器沒有回應。請確認叢集正在執行。",
+  "request.login": "登入已失效。請重新載入頁面，並以目前的密碼登入。",
+  "request.failed": ({ status }) => `請求失敗，HTTP 狀態碼為 ${status}。`,
+  "atLeast": ({ n }) => `至少 ${n}`,
+  "cut": ({ shown, all }) => `只顯示 ${all} 個中的前 ${shown} 個。`,
+
+  // By the class of the server's error, whose own text names what it is about.
+  "error.NoLeaderError": failed("有分割區沒有 leader，因此沒有執行"),
+  "error.TopicNotFoundError": failed("主題不存在"),
+  "error.TopicExistsError": failed("已經有同名的主題"),
+  "error.InvalidTopicError": failed("主題名稱無效"),
+  "error.GroupNotFoundError": failed("找不到群組或它的 offset"),
+  "error.GroupNotEmptyError": failed("群組還有成員，請先停止它們"),
+  "error.RecordTooLargeError": failed("紀錄太大"),
+  "error.AuthorizationError": failed("沒有權限"),
+  "error.NotAllowedError": failed("沒有權限"),
+  "error.AuthenticationError": failed("登入失敗"),
+  "error.ConnectionFailedError": failed("無法連線到 broker"),
+  "error.RequestTimeoutError": failed("叢集沒有及時回應"),
+  "error.BrokerError": failed("叢集拒絕了這個請求"),
+  "error.PegelError": failed("無法完成"),
+  "error.ValueError": failed("輸入的內容無效"),
 
   "brokers": ({ n }) => `${n3(n)} 個 broker`,
   "partitions": ({ n }) => `${n3(n)} 個分割區`,
@@ -89,6 +122,12 @@ export const zh = {
   "why.asking": "正在詢問 controller …",
   "why.next": "接下來會怎樣",
   "why.timeline": "發生過的事",
+  "explain.why": ({ name, leader, epoch, undecided, election }) => [
+    leader < 0 ? `${name} 沒有 leader。` : undecided ? `目前沒有 controller 值勤；${name} 最後的 leader 是 broker ${leader}。` : `broker ${leader} 領導 ${name}（第 ${epoch} 任）。`,
+    election ? `最近一次變動：${election}。` : "現有的歷史中沒有它的選舉。",
+  ].join(""),
+  "explain.next": (facts) => [facts.missing.length ? `缺少的副本：broker ${facts.missing.join("、")}。` : "所有副本都已同步。", nextFailure(facts)],
+  "explain.details": "詳細原因與處理方式（英文）",
 
   "news": "發生了什麼",
   "news.none": "還沒有事發生。選舉、broker 離開或回來、搬移副本，都會即時顯示在這裡。",
@@ -242,6 +281,7 @@ export const zh = {
   "all": "全部",
   "fine": "正常",
   "topics.find": "尋找主題",
+  "topics.none": "還沒有主題。",
   "topic.none": "沒有這個主題。",
   "topic.settings": "設定",
   "topic.groups": "讀取它的群組",
@@ -272,7 +312,13 @@ export const zh = {
   "records.none": "這裡沒有紀錄。",
   "records.more": "更多",
   "records.field": "JSON：customer.id=42",
-  "records.scanned": ({ n, left, all }) => (left ? `已搜尋 ${all} 筆中的 ${n} 筆` : `${n} 筆全部搜尋完畢`),
+  "records.scanned": ({ n }) => `已搜尋 ${n} 筆`,
+  "records.scanned.of": ({ n, all }) => `已搜尋 ${all} 筆中的 ${n} 筆`,
+  "records.scanned.all": ({ n }) => `${n} 筆全部搜尋完畢`,
+  "records.withoutLeader": ({ partitions }) => `未包含分割區 ${partitions} 的紀錄：沒有 leader 就無法讀取。`,
+  "records.outdated": "讀取這份清單之後，主題又多了一些紀錄。",
+  "records.reload": "重新讀取",
+  "records.saved": ({ n }) => `（此處列出的 ${n3(n)} 筆）`,
   "records.stop": "停止",
   "records.heldBack": ({ partitions }) => `分割區 ${partitions} 有尚未結束的交易，最新的紀錄要等交易結束後才會顯示。`,
   "records.skipped": ({ n }) => `略過了 ${n} 筆：紀錄來得太快，無法全部顯示。`,
@@ -288,6 +334,9 @@ export const zh = {
   "produce.send": "寫入",
   "produce.done": ({ partition, offset }) => `已寫入：分割區 ${partition}，offset ${offset}。`,
   "groups.none": "還沒有群組。執行 pegel consume TOPIC --group NAME 就會開始一個。",
+  "groups.noneKnown": "沒有找到群組，但有些群組無法檢查。",
+  "groups.notFound": "找不到這個名稱的群組。",
+  "groups.unknown": ({ partitions }) => `${partitions} 沒有 leader，無法得知落後多少。`,
   "groups.members": ({ n }) => `${n} 個成員`,
   "groups.behind": ({ n }) => `落後 ${n} 筆`,
   "groups.left": ({ n }) => `剩下 ${n} 件工作`,
@@ -296,6 +345,12 @@ export const zh = {
   "change.create_topic": "建立主題", "change.alter_topic": "變更設定", "change.empty_topic": "刪除所有紀錄",
   "change.delete_topic": "刪除主題", "change.delete_group": "刪除群組",
   "change.done": "完成。",
+  "change.none": "沒有變更。",
+  "line.topic": "主題", "line.partitions": "分割區", "line.replicas": "副本", "line.records": "紀錄",
+  "line.group": "群組", "line.offsets": "offset", "line.keys": "鍵", "line.default": "預設值",
+  "line.records are deleted after": "紀錄保留多久後刪除",
+  "line.new records may be in another partition than old ones with the same key": "同一個鍵的新紀錄可能和舊紀錄在不同的分割區",
+  "line.partitions without a leader, whose records are not counted": "沒有 leader 的分割區（其紀錄未計入）",
   "change.default": "留空：使用預設值",
   "topic.remove": "清空或刪除",
   "column.what": "項目", "column.rule": "規則",
@@ -386,6 +441,7 @@ export const zh = {
   "story.silent": "還沒有人知道它是不在了，還是只是慢。沉默兩秒之後才算數。",
   "story.alone": "controller 已經沒有多數：選不出 leader，失去同步副本的分割區在有節點回來之前都不能寫入。",
   "count": "資料都還在嗎？",
+  "count.nothing": "沒有可以檢查的紀錄：自上次啟動寫入或這個頁面以來，還沒有紀錄得到確認。",
   "count.none": ({ acknowledged }) => `${acknowledged} 筆已確認的紀錄都在，沒有遺失。`,
   "count.lost": ({ lost, acknowledged }) => `${acknowledged} 筆已確認的紀錄中，有 ${lost} 筆不見了。`,
   "count.none.sent": ({ acknowledged }) => `送出的 ${acknowledged} 筆紀錄都在：這一次是如此。`,
