@@ -71,7 +71,8 @@ async def test_pages_in_both_directions_have_what_a_consumer_gets(seed):
             newest = await pages(client, rng, at="newest", text=text)
             # Sorting is stable, so this also checks the order within each partition.
             assert sorted(oldest, key=lambda record: record[0]) == wanted
-            assert sorted(newest[::-1], key=lambda record: record[0]) == wanted
+            newest.reverse()
+            assert sorted(newest, key=lambda record: record[0]) == wanted
 
 
 async def test_a_quiet_partition_does_not_come_before_newer_records_of_a_busy_one():
