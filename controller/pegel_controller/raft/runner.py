@@ -376,6 +376,7 @@ class RaftRunner:
         assert self._node is not None
         now = self._world.clock.monotonic()
         self._note_pause(now)
+        self._timer.reads_first = not self._node.is_leader  # Followers wait for its heartbeats.
         # Only a late timer reveals a pause, so a follower wakes up as often as a leader.
         self._timer.arm(min(self._node.next_deadline(), now + self._options.heartbeat_interval))
 

@@ -21,9 +21,14 @@ class DeadlineTimer:
     If the event loop was stalled, the call is delayed until the loop has had a chance to read its
     sockets. This is needed because uvloop runs expired timers before it reads. Without the delay, a
     peer could count as silent while its message is waiting in a socket.
+
+    Attributes:
+        reads_first: set this to False while others wait for the call. A starved process may need
+            as long for that extra iteration as for the stalled one.
     """
 
     def __init__(self, monotonic: Callable[[], float], on_due: Callable[[], None]) -> None:
+        self.reads_first = True
         self._monotonic = monotonic
         self._on_due = on_due
         self._alarm = Alarm(monotonic)
@@ -47,7 +52,7 @@ class DeadlineTimer:
 
     def _fire(self) -> None:
         now = self._monotonic()
-        if paused_for(now, self._deadline, STOOD_STILL):
+        if self.reads_first and paused_for(now, self._deadline, STOOD_STILL):
             self._alarm.set(now + READ_FIRST, self._on_due)
         else:
             self._on_due()

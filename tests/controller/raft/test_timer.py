@@ -6,24 +6,25 @@ import time
 
 import pytest
 
+from dev.support.waiting import until
 from pegel_controller.raft.timer import STOOD_STILL, DeadlineTimer
 
 
 @pytest.mark.uvloop
-async def test_sockets_are_read_before_a_timeout_is_judged() -> None:
+@pytest.mark.parametrize(
+    ("reads_first", "expected"), [(True, ["answer", "timer"]), (False, ["timer", "answer"])]
+)
+async def test_sockets_are_read_before_a_timeout_but_not_before_a_heartbeat(
+    reads_first, expected
+) -> None:
     """uvloop runs timers before the next read if handling the last one took long."""
     order: list[str] = []
 
     loop = asyncio.get_running_loop()
-    due = asyncio.Event()
-
-    def on_due() -> None:
-        order.append("timer")
-        due.set()
-
     slow, to_slow = socket.socketpair()
     here, there = socket.socketpair()
-    timer = DeadlineTimer(time.monotonic, on_due)
+    timer = DeadlineTimer(time.monotonic, lambda: order.append("timer"))
+    timer.reads_first = reads_first
 
     def take_long() -> None:
         slow.recv(9)
@@ -35,10 +36,10 @@ async def test_sockets_are_read_before_a_timeout_is_judged() -> None:
         loop.add_reader(here, lambda: order.append(here.recv(9).decode()))
         timer.arm(time.monotonic() + 0.01)
         to_slow.send(b"x")
-        await due.wait()
+        await until(lambda: len(order) == 2)
         loop.remove_reader(slow)
         loop.remove_reader(here)
-    assert order == ["answer", "timer"]
+    assert order == expected
 
 
 @pytest.mark.uvloop
