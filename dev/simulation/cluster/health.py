@@ -169,14 +169,10 @@ def compare_files(cluster: Cluster) -> None:
     } - {expiring}
     # So does a rebuild of the active segment's index. Such logs are compared as one file.
     rotten = {path.rpartition("/")[2] for paths in cluster.rotten.values() for path in paths}
-    # A replay of the journal appends to the last segment, even where the others have rolled.
-    is_replayed = any(machine.has_rebooted for machine in cluster.nodes.values())
     logs: dict[tuple[str, str], dict[int, bytes]] = {}
     for n, folder, name in sorted(_segments(cluster)):
         data = cluster.nodes[n].disk.files[f"{LOGS}/{folder}/{name}"].data
-        by_node = logs.setdefault(
-            (folder, "*.log" if is_replayed or folder in rotten else name), {}
-        )
+        by_node = logs.setdefault((folder, "*.log" if folder in rotten else name), {})
         by_node[n] = by_node.get(n, b"") + data
     for (folder, name), by_node in sorted(logs.items()):
         if folder not in {*compacted, expiring} and len(set(by_node.values())) > 1:

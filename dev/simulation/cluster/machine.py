@@ -56,10 +56,6 @@ class Machine:
         self._boots = 0
         self.boot()
 
-    @property
-    def has_rebooted(self) -> bool:
-        return self._boots > 1
-
     def boot(self) -> None:
         self._boots += 1
         self.powered = True

@@ -4,6 +4,7 @@ import errno
 from contextlib import suppress
 from random import Random
 from unittest import mock
+from uuid import UUID
 
 import pytest
 
@@ -247,6 +248,24 @@ async def test_a_round_that_is_refused_after_its_file_has_grown_does_no_harm(mon
     harness.disk.fault = refuse
     await write(log, 20_000, 10)
     assert (await after_power_cut(harness)).log_end_offset == 2
+
+
+@pytest.mark.parametrize("had_records", [True, False])
+async def test_a_lost_topic_id_is_damage_only_if_batches_are_left_over(had_records, caplog):
+    harness, manager, log = await started(*[10] * had_records)
+    await write(manager.create("other", 0, UUID(int=9)), 10)
+    harness.lose_power()
+    harness.disk.write_file(f"{log.folder}/partition.metadata", b"")
+    await harness.manager(page_cache_lost=True)
+    assert ("has lost its topic id" in caplog.text) == had_records
+
+
+async def test_a_replay_restores_each_batch_to_its_own_segment():
+    harness, _, log = await started(*[400] * 7, settings=config({"segment.bytes": 1000}))
+    before = [(segment.base_offset, segment.size) for segment in log.state.segments.all]
+    segments = (await after_power_cut(harness)).state.segments.all
+    assert len(before) == 4
+    assert [(segment.base_offset, segment.size) for segment in segments] == before
 
 
 @with_small_files

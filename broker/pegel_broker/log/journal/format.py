@@ -68,6 +68,10 @@ def key_of(topic_id: UUID, partition: int) -> bytes:
     return topic_id.bytes + partition.to_bytes(4)
 
 
+def partition_of(key: bytes) -> int:
+    return int.from_bytes(key[-4:])
+
+
 def encode_head(lap: Lap) -> bytes:
     """Return the first block of a file. Writing it cancels the rounds of all other laps."""
     return _with_checksum(_HEAD.pack(_MAGIC, *lap)).ljust(BLOCK, b"\0")

@@ -104,16 +104,29 @@ class FoundJournal:
 
     stretches: dict[bytes, list[Stretch]] = field(default_factory=dict)
     damage: list[str] = field(default_factory=list)
+    _without_id: dict[str, int] = field(default_factory=dict)  # partitions, by their folders
 
     def take(self, disk: Disk, folder: str, topic_id: UUID, partition: int) -> JournaledBatches:
         """Return the batches of one log, including those that an earlier start has kept."""
         key = journal_format.key_of(topic_id, partition)
+        if not topic_id.int:
+            self._without_id[folder] = partition
         kept, path = FoundJournal(), f"{folder}/{UNREPLAYED_FILE}"
         if (data := read_if_there(disk, path)) is not None:
             kept.read_file(path, data, _ONLY_LAP)
         self.damage += kept.damage
         stretches = kept.stretches.get(key, []) + self.stretches.pop(key, [])
         return JournaledBatches(folder, key, stretches, data is not None, self.damage.append)
+
+    def check_untaken(self) -> None:
+        """Report the batches that no log has taken, if they may belong to a log without an id.
+
+        Any others belong to deleted replicas.
+        """
+        partitions = set(map(journal_format.partition_of, self.stretches))
+        for folder, partition in self._without_id.items():
+            if partition in partitions:
+                self.damage.append(f"{folder} has lost its topic id, so it was not replayed")
 
     def read_file(self, path: str, data: bytes, lap: Lap) -> None:
         for found in journal_format.read_entries(data, lap):
