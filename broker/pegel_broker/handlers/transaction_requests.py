@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
+from contextlib import nullcontext
 from typing import Any
 
 from pegel.protocol.api_keys import ApiKey
@@ -210,13 +211,14 @@ async def end_txn(request: Request[EndTxnRequest]) -> EndTxnResponse:
     transactional_id, commit = message.transactional_id, message.committed
     producer = ProducerIdAndEpoch(message.producer_id, message.producer_epoch)
     version = EPOCH_PER_TRANSACTION if request.version >= _EPOCH_PER_END_FROM else 0
-    answer = await ask_coordinator(
-        request.broker,
-        transactional_id,
-        lambda s, now, h: s.end(
-            now, transactional_id, producer, commit=commit, version=version, handle=h
-        ),
-    )
+    async with request.broker.coordinators.commit_gate.commit() if commit else nullcontext():
+        answer = await ask_coordinator(
+            request.broker,
+            transactional_id,
+            lambda s, now, h: s.end(
+                now, transactional_id, producer, commit=commit, version=version, handle=h
+            ),
+        )
     if not isinstance(answer, ProducerIdResult):
         answer = ProducerIdResult(answer)
     return EndTxnResponse(

@@ -126,6 +126,7 @@ class ApiKey(IntEnum):
     DESCRIBE_GROUP_ACTIVITY = 20_011
     CHECK_REPLICA = 20_012
     CONFIRM_STORED = 20_013
+    PAUSE_COMMITS = 20_014
 
 
 class ApiInfo(NamedTuple):
@@ -250,6 +251,7 @@ _VERSIONS = {
     ApiKey.DESCRIBE_GROUP_ACTIVITY: (0, 1, 0),
     ApiKey.CHECK_REPLICA: (0, 0, 0),
     ApiKey.CONFIRM_STORED: (0, 0, 0),
+    ApiKey.PAUSE_COMMITS: (0, 0, 0),
 }
 
 # Kafka 4 has removed the versions before these (KIP-896), which older clients still send.

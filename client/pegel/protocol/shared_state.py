@@ -13,6 +13,9 @@ LOCKS = "locks/"
 ELECTIONS = "elections/"
 # When the last complete backup began, in milliseconds since 1970, as text.
 LAST_BACKUP = "pegel/last-backup"
+# The most that a restore can raise the revision to. It leaves room for all later changes, and is
+# exact in floating point, which some programs use for all numbers.
+MIN_REVISION_MAX = 2**52
 # How a broker's message begins if a record has the fencing token of a former owner.
 FENCED = "Fenced: "
 # As the end of a range: no end.

@@ -95,6 +95,7 @@ async def replay(site: Site) -> None:
                 )
     wanted = site.partitions(["old"], partition_max_bytes=50 << 20)
     await site.measure("Fetch", "small old batches", topics=wanted)
+    await site.measure("PauseCommits", duration_ms=0)
     await site.measure("CheckReplica", topic="old", begin=True)
     await site.measure("ConfirmStored", "from a client", expect=ErrorCode.INVALID_REQUEST)
 

@@ -355,6 +355,7 @@ ROWS: Mapping[ApiKey, Row] = {
     ApiKey.DESCRIBE_LEVELS: cluster(O.DESCRIBE),
     ApiKey.DESCRIBE_THROTTLED: cluster(O.DESCRIBE_CONFIGS),
     ApiKey.DESCRIBE_NODES: cluster(O.DESCRIBE),
+    ApiKey.PAUSE_COMMITS: cluster(O.ALTER),
     ApiKey.RESTORE_RECORDS: cluster(O.ALTER, topic="orders", records=None),
     ApiKey.CHECK_REPLICA: cluster(O.ALTER, topic="orders"),
     ApiKey.CONFIRM_STORED: cluster(O.CLUSTER_ACTION),

@@ -17,6 +17,7 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 _AT_ONCE = 50
+_INTERNAL_TOPICS = {"__consumer_offsets", "__share_group_state", "__transaction_state"}
 
 
 async def each(items: Iterable[T], ask: Callable[[T], Awaitable[R]]) -> list[R]:
@@ -47,6 +48,21 @@ async def hidden_topics(client: AsyncClient, unlisted: Iterable[str]) -> frozens
 
     names = sorted(unlisted)
     return frozenset(compress(names, await each(names, is_hidden)))
+
+
+async def all_hidden_topics(client: AsyncClient, timeout: float | None = None) -> frozenset[str]:
+    """The topics that the user may not see. Brokers name them in the lists of their replicas.
+
+    Raises:
+        AuthorizationError: the user may not describe the cluster.
+    """
+    stored = {
+        replica.topic
+        for directory in await client.admin.describe_log_dirs(timeout=timeout)
+        for replica in directory.replicas
+    }
+    listed = {topic.name for topic in await client.admin.list_topics(timeout=timeout)}
+    return await hidden_topics(client, stored - listed - _INTERNAL_TOPICS)
 
 
 async def settings_of(

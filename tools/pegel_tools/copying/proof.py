@@ -76,12 +76,13 @@ class Mark(NamedTuple):
         if (found.start, found.end, found.producer_id) != (self.start, self.end, self.producer_id):
             return Proof.DIFFERENT
         if self.crc is None:
-            return Proof.SAME if _is_commit(batch) else Proof.DIFFERENT
+            return Proof.SAME if is_commit(batch) else Proof.DIFFERENT
         is_compacted = found.records < self.records or header.has_delete_horizon
         return Proof.UNKNOWN if is_compacted else Proof.DIFFERENT
 
 
-def _is_commit(batch: Batch) -> bool:
+def is_commit(batch: Batch) -> bool:
+    """Whether the batch is a commit marker."""
     key = decode_batch(batch.data).keys[0] if batch.header.is_control else None
     return key is not None and key[2:4] == _COMMIT
 

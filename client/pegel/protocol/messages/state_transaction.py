@@ -54,6 +54,9 @@ class StateTransactionRequest(Message):
 
     ``everywhere``: for the new owner of a lock. If a topic demands the lock's token, the response
     comes when no broker accepts an older one any more.
+
+    ``min_revision``: for a restore. A change gets at least this revision, and later ones continue
+    from there. It needs Alter on the cluster; releases up to 0.8.0 ignore it.
     """
 
     request_id: bytes = bytes_("0+")
@@ -61,6 +64,7 @@ class StateTransactionRequest(Message):
     success: list[StateOperation] = array(StateOperation, "0+")
     failure: list[StateOperation] = array(StateOperation, "0+")
     everywhere: bool = boolean("0+")
+    min_revision: int = int64("0+", tag=0)
 
 
 class StateEntryData(Struct):

@@ -125,7 +125,7 @@ class StateControl:
         self, now: float, proposed: ProposedState, index: int, request: ChangeStateRequest
     ) -> tuple[list[Record], ChangeStateResponse]:
         state = state_of(proposed.image)
-        revision = _next_revision(state, index)
+        revision = max(_next_revision(state, index), request.min_revision)
         try:
             self._check(now, proposed)
             check_transaction(self.limits, request.compares, (*request.success, *request.failure))
@@ -263,7 +263,8 @@ def _next_revision(state: SharedState, index: int) -> int:
     """The revision of the next change.
 
     The first revision starts at the index of the metadata log, and each entry raises it by at most
-    one. So fencing tokens still grow after a downgrade to a release that drops shared state.
+    one, except in a restore. So fencing tokens still grow after a downgrade to a release that drops
+    shared state.
     """
     return (state.revision or index) + 1
 

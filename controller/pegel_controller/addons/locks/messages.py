@@ -19,6 +19,7 @@ class ChangeStateRequest(Change):
 
     `writable`: the resources of which the client may delete keys by range; None: all of them.
     `is_crowded`: so many wait behind it that a refusal is better than waiting for the rate's limit.
+    `min_revision`: the least revision of the change.
     """
 
     compares: tuple[StateCompare, ...]
@@ -28,6 +29,7 @@ class ChangeStateRequest(Change):
     writable: tuple[str, ...] | None = None
     request_id: bytes = b""
     is_crowded: bool = False
+    min_revision: int = 0
 
 
 @immutable

@@ -95,12 +95,14 @@ async def test_a_restore_continues_only_its_own_records(same_offsets, offsets, m
 
     async with new_cluster() as client:
         await client.create_topic("t", partitions=2)
-        assert (await fill(new_target(), stored(0, 4)))[2:] == (TIME, False, False)
+        assert (await fill(new_target(), stored(0, 4)))[2:] == (TIME, False, False, TIME)
         assert (await new_target().check(stored(0, 2, 6), at, told)).has_others
         assert (await new_target().check(stored(0), at, told)).has_others
 
         target = new_target()
-        assert await fill(target, whole, at) == CheckedPartition(end, size, TIME)
+        assert await fill(target, whole, at) == CheckedPartition(
+            end, size, TIME, first_tenth_ms=TIME
+        )
         records = await read(client, *TP)
         assert [record.offset for record in records] == list(offsets)
         assert [int(record.value) for record in records] == [0, 1, 4, 5, 6, 7]

@@ -124,8 +124,9 @@ async def test_a_restore_that_lacks_records_exits_with_1(tmp_path: Path, flags: 
 
 @pytest.mark.parametrize(("victim", "is_copied_again"), [(b"second", True), (b"nobody", False)])
 async def test_unchecked_backups_are_read_once_before_they_are_built_on(
-    tmp_path: Path, victim: bytes, is_copied_again: bool
+    tmp_path: Path, victim: bytes, is_copied_again: bool, monkeypatch
 ) -> None:
+    monkeypatch.setattr("pegel_tools.addons.backups.create.next_share", lambda *_: [])
     async with new_cluster() as client:
         store = await _back_up_unchecked(client, tmp_path, victim)
         assert ("t" in (await back_up(client, tmp_path)).again) is is_copied_again

@@ -116,14 +116,20 @@ async def test_damage_that_a_restore_finds_is_copied_again(tmp_path: Path) -> No
         assert (await back_up(client, tmp_path)).again == AGAIN
 
 
-async def test_a_backup_reads_each_description_once_and_no_stored_records(tmp_path: Path) -> None:
+async def test_a_backup_reads_each_description_once_and_only_its_share_of_records(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("pegel_tools.addons.backups.rechecking._BYTES_MIN", 1)
     async with new_cluster() as client:
         await two_backups(client, tmp_path)
         await client.send("t", b"march")
         store = CountingStore(tmp_path)
         last = store.names("moments")[-1]
         await create(client, store, timeout=TIMEOUT)
-    assert sorted(store.reads) == ["data/000000001.json", "data/000000002.json", last]
+    share = ["data/000000002.json", "data/000000002.batches"]  # the last backup has read the first
+    assert sorted(store.reads) == sorted(
+        ["data/000000001.json", "data/000000002.json", *share, last]
+    )
 
 
 async def test_a_damaged_offset_fails_the_restore_instead_of_hiding_records(tmp_path: Path) -> None:

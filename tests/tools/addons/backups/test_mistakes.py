@@ -81,8 +81,9 @@ async def test_the_plan_pins_only_what_differs_and_warns_of_retention(place: Pat
     async with new_cluster() as client:
         plan = (await check(client, store, timeout=TIMEOUT, only=["orders"])).plan
         assert (plan.topics[0].settings, plan.notes) == ({"retention.ms": "-1"}, ())
-        unset = {"retention.ms": None}
-        plan = (await check(client, store, timeout=TIMEOUT, settings=unset)).plan
+        with pytest.raises(RestoreRefusedError, match=r"orders: .* --set retention.ms=-1"):
+            await check(client, store, timeout=TIMEOUT, settings={"retention.ms": None})
+        plan = (await check(client, store, timeout=TIMEOUT, settings={"retention.ms": "9"})).plan
         (note,) = plan.notes
         assert note.startswith("orders: retention will soon delete")
         assert await client.admin.list_topics() == []

@@ -142,3 +142,23 @@ def test_an_empty_topic_is_not_fenced_and_keeps_its_offsets():
     plan = planned(replace(CLUSTER, defaults=INHERITED, groups={"billing": IDLE_GROUP}), empty)
     assert (plan.topics[0].meanwhile, list(plan.groups)) == (OWN, ["shipping"])
     assert planned(CLUSTER, CHECKED._replace(partitions=())).groups == {}
+
+
+@pytest.mark.parametrize(
+    ("settings", "asked", "is_undone"),
+    [
+        ({"retention.ms": "19"}, {}, True),
+        ({"retention.ms": "19"}, {"retention.ms": "-1"}, False),
+        ({"retention.ms": "19"}, {"retention.ms": "19"}, False),
+        ({"retention.ms": "19"}, {"cleanup.policy": "compact"}, False),
+        ({"retention.ms": "20"}, {}, False),
+        ({"retention.bytes": "50", "segment.bytes": "49"}, {"retention.ms": "-1"}, True),
+        ({"retention.bytes": "50", "segment.bytes": "50"}, {}, False),
+    ],
+)
+def test_a_restore_that_retention_would_undo_is_refused(settings, asked, is_undone):
+    partition = PARTITION._replace(oldest_ms=1, first_tenth_ms=80)
+    checked = CheckedTopic("orders", replace(ORDERS, settings=settings), (partition,))
+    plan = plan_restore(MOMENT, [checked], CLUSTER, asked, is_whole=True, now_ms=100)
+    reasons = list(obstacles(plan, CLUSTER))
+    assert [f"--set {next(iter(settings))}=-1" in text for text in reasons] == [True] * is_undone

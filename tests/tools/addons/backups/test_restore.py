@@ -27,8 +27,9 @@ from pegel_tools.addons.backups.format import BackupError, Extent, GroupOffset
 from pegel_tools.addons.backups.group_settings import (
     restore_settings_of_groups,
 )
+from pegel_tools.addons.backups.instant import InstantFinder
 from pegel_tools.addons.backups.restore import restore
-from pegel_tools.addons.backups.snapshot import TopicNow, extents_of, topics_of
+from pegel_tools.addons.backups.snapshot import TopicNow, topics_of
 from pegel_tools.addons.backups.stores import DirectoryStore
 from pegel_tools.addons.backups.verify import verify
 from pegel_tools.copying.group_settings import settings_of_groups
@@ -300,6 +301,7 @@ async def test_topics_deleted_during_a_backup(
         await client.create_topic("temporary")
 
         async def then_delete(*arguments: Any) -> list[TopicNow]:
+            monkeypatch.setattr(snapshot, "topics_of", topics_of)
             found = await topics_of(*arguments)
             await client.delete_topic("temporary")
             return found
@@ -313,14 +315,16 @@ async def test_topics_deleted_during_a_backup(
 async def test_a_log_that_lost_records_does_not_block_backups(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def beyond_the_end(*arguments: Any) -> Any:
-        found, held_back = await extents_of(*arguments)
-        return {tp: Extent(0, extent.end + 1) for tp, extent in found.items()}, held_back
+    find = InstantFinder.find
+
+    async def beyond_the_end(finder: InstantFinder) -> Any:
+        found = await find(finder)
+        return found._replace(extents={tp: Extent(0, e.end + 1) for tp, e in found.extents.items()})
 
     async with new_cluster() as client:
         await client.create_topic("orders")
         await client.send("orders", b"x")
-        monkeypatch.setattr(snapshot, "extents_of", beyond_the_end)
+        monkeypatch.setattr(InstantFinder, "find", beyond_the_end)
         store = DirectoryStore(str(tmp_path), create=True)
         with pytest.raises(pegel.PegelError, match="orders-0 has no records from offset 1 on"):
             await create(client, store, timeout=1)

@@ -95,6 +95,7 @@ def client(monkeypatch):
         "NewOffsets": Mock(return_value=FakeTarget()),
         "set_start_offsets": AsyncMock(),
         "note_backup": AsyncMock(side_effect=PegelError("this must not fail the restore")),
+        "continue_revisions": AsyncMock(return_value=True),
         "restore_values": AsyncMock(return_value=4),
         "restore_rules": AsyncMock(return_value=5),
         "restore_users": AsyncMock(return_value=["alice"]),
@@ -120,6 +121,7 @@ async def test_topics_open_after_their_groups_are_set_and_rights_change_last(cli
         call.refusals_of_brokers(client, ANY, TIMEOUT),
         look,
         call.refusals_of_brokers(client, ANY, TIMEOUT),
+        call.continue_revisions(client, MOMENT.revision, TIMEOUT),
         call.admin.create_topic("t", partitions=1, replication=3, config=FENCE, timeout=TIMEOUT),
         call.admin.delete_records({TP: 2}, timeout=TIMEOUT),
         call.admin.alter_group_offsets(

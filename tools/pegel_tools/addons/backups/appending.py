@@ -95,17 +95,19 @@ class SameOffsets:
 
     async def check(self, stored: StoredPartition, at: int, told: Told) -> CheckedPartition:
         self._end = stored.end
-        size, oldest_ms, is_ours = 0, None, not at
+        size, ages, is_ours = 0, _Ages(stored), not at
         portions = in_portions(stored.log(), _PORTION_BYTES, MAX_BATCHES)
         while (portion := await _next(portions)) is not None:
-            oldest_ms = oldest_ms or _oldest_ms(portion)
+            ages.add(portion)
             for batch in portion:
                 if batch.header.next_offset == at:
                     is_ours = await self._ends_with(batch)
             size += _size(portion)
             await told(portion[-1].header.next_offset, _size(portion))
         has_deleted = at > 0 and await self._offset(EARLIEST) > stored.start
-        return CheckedPartition(stored.end, size, oldest_ms, not is_ours, has_deleted)
+        return CheckedPartition(
+            stored.end, size, ages.oldest_ms, not is_ours, has_deleted, ages.first_tenth_ms
+        )
 
     async def write(self, stored: StoredPartition, at: int, told: Told) -> None:
         await self._cluster.metadata.topic(self._tp.topic, timeout=self._timeout, needs="write")
@@ -237,9 +239,21 @@ def _size(portion: list[Batch]) -> int:
     return sum(len(batch.data) for batch in portion)
 
 
-def _oldest_ms(portion: list[Batch]) -> int | None:
-    """The time of the first batch that has one; those that only fill offsets do not."""
-    return next((b.header.newest_ms for b in portion if b.header.newest_ms > 0), None)
+class _Ages:
+    """Finds the times of ``CheckedPartition``. Batches that only fill offsets have none."""
+
+    def __init__(self, stored: StoredPartition) -> None:
+        self._tenth = stored.start + (stored.end - stored.start) // 10
+        self.oldest_ms: int | None = None
+        self.first_tenth_ms: int | None = None
+
+    def add(self, portion: list[Batch]) -> None:
+        for header, _ in portion:
+            if self.oldest_ms is not None and header.base_offset > self._tenth:
+                return
+            if header.newest_ms > 0:
+                self.oldest_ms = self.oldest_ms or header.newest_ms
+                self.first_tenth_ms = max(self.first_tenth_ms or 0, header.newest_ms)
 
 
 def _after(portion: list[Batch], offset: int) -> list[Batch]:
@@ -265,10 +279,10 @@ class NewOffsets:
         return self._moved.get(offset, self._count)
 
     async def check(self, stored: StoredPartition, at: int, told: Told) -> CheckedPartition:
-        size, oldest_ms, is_ours = 0, None, not at
+        size, ages, is_ours = 0, _Ages(stored), not at
         portions = in_portions(stored.batches(), _PORTION_BYTES, _BATCHES)
         while (portion := await _next(portions)) is not None:
-            oldest_ms = oldest_ms or _oldest_ms(portion)
+            ages.add(portion)
             columns = await asyncio.to_thread(_decode, portion, stored.start, self.unreadable)
             next_offset = portion[-1].header.next_offset
             while self._committed and self._committed[0] < next_offset:
@@ -280,7 +294,9 @@ class NewOffsets:
             size += _size(portion)
             await told(next_offset, _size(portion))
         has_deleted = at > 0 and await self._start() > 0
-        return CheckedPartition(self._count, size, oldest_ms, not is_ours, has_deleted)
+        return CheckedPartition(
+            self._count, size, ages.oldest_ms, not is_ours, has_deleted, ages.first_tenth_ms
+        )
 
     async def _start(self) -> int:
         return await _offset(self._client._cluster, self._tp, EARLIEST, self._timeout)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from types import MappingProxyType
 from typing import NamedTuple
 
 from pegel.batches import Batch
@@ -78,16 +79,20 @@ class Cut(NamedTuple):
     """Where a partition ends at a time between two backups.
 
     A batch belongs to it if it starts before ``offset``, and if its transaction was committed by
-    then: ``committed`` has the offset of the last marker of each producer.
+    then: ``committed`` has the offset of the last marker of each producer. The transactions
+    before ``sure_until`` were committed, except those in ``left_out``, which has the first offset
+    of each by its producer.
     """
 
     offset: int
     sure_until: int
     committed: dict[int, int]
+    left_out: Mapping[int, int] = MappingProxyType({})
 
     def has(self, header: BatchHeader) -> bool:
         at = header.base_offset
-        if at < self.sure_until or not header.is_transactional:
+        is_sure = at < self.left_out.get(header.producer_id, self.sure_until)
+        if is_sure or not header.is_transactional:
             return at < self.offset
         return at < self.offset and at < self.committed.get(header.producer_id, -1)
 

@@ -46,6 +46,10 @@ _ONLY_OWNER = 0o077
 _UNFINISHED = (
     "the restore is unfinished, and its topics may reject producers: the same command continues it"
 )
+_LOW_TOKENS = (
+    "fencing tokens may be lower than before the backup, because a node runs an earlier release: "
+    "upgrade all nodes, and repeat the restore before programs use locks"
+)
 _NOT_NOTED = (
     "the damage could not be recorded for the next backup: run `pegel backup verify` as a user who "
     "may write there"
@@ -78,6 +82,13 @@ def backup() -> None:
 @_place
 @cluster_options
 @click.option(
+    "--topic",
+    "topics",
+    multiple=True,
+    metavar="TOPIC",
+    help="Of the topics, only this one, and the groups' offsets in it; may be repeated.",
+)
+@click.option(
     "--without-topics",
     is_flag=True,
     help="Only users, ACLs, quotas, settings of groups and shared state, to copy them to another "
@@ -89,6 +100,7 @@ def create(
     place: str,
     bootstrap: str,
     timeout: float,
+    topics: tuple[str, ...],
     without_topics: bool,
     limit: float | None,
     as_json: bool,
@@ -100,20 +112,24 @@ def create(
     it again: it continues. The files contain the users' SCRAM credentials: keep them secret. Only
     their owner can read them.
 
-    Topics whose files are missing or known to be damaged are copied again. If partitions or groups
-    are unavailable, or a batch in the cluster is damaged, the command saves the rest, names what is
-    missing, and exits with 1.
+    Each run checks a share of the earlier files, and copies topics again whose files are missing
+    or damaged. The command saves what it can, names what is missing, and exits with 1 if partitions
+    or groups are unavailable, a batch in the cluster is damaged, or transactions may be split. The
+    same applies if the user may not see all topics, and has not named any with --topic.
 
     \b
     pegel backup create /backup/pegel
     pegel backup create /backup/pegel --limit 20MB/s
     pegel backup create s3://backups/pegel
     """
+    if topics and without_topics:
+        raise click.UsageError("give either --topic or --without-topics")
     os.umask(_ONLY_OWNER)
     store = _open(place, create=True)
 
     async def work() -> None:
         from pegel_tools.addons.backups.create import create
+        from pegel_tools.addons.backups.plan import some
 
         async with connect(bootstrap, timeout) as client:
             done = await create(
@@ -121,6 +137,7 @@ def create(
                 store,
                 timeout=timeout,
                 with_topics=not without_topics,
+                only=topics,
                 limit=limit,
                 on_progress=_shown(as_json),
                 on_check=_shown(as_json, "of earlier backups checked"),
@@ -128,9 +145,12 @@ def create(
         _report_created(done, as_json=as_json)
         if done.hidden:
             fail(
-                f"this backup lacks {', '.join(done.hidden)}, which the last one has: this user is "
-                "no longer authorized for that; restore the ACL, unless this is intended"
+                f"this backup lacks {some(done.hidden)}, which this user is not authorized to see: "
+                "let it read all topics, or name the ones to back up with --topic"
             )
+        if done.moment.may_be_split and not (done.unavailable or done.groups_unavailable):
+            why = done.why_split or "a transaction stayed open; back up again when it has ended"
+            fail(f"this backup can be restored, but may have parts of transactions: {why}")
         if not done.moment.is_complete:
             fail(
                 "this backup can be restored, but is incomplete because a part of the cluster is "
@@ -162,6 +182,7 @@ def _report_created(done: Created, *, as_json: bool) -> None:
                     {"topic": tp.topic, "partition": tp.partition} for tp in done.held_back
                 ],
                 "hidden": done.hidden,
+                "transactions_may_be_split": done.moment.may_be_split,
                 "unavailable": [
                     {"topic": tp.topic, "partition": tp.partition, "reason": why}
                     for tp, why in done.unavailable.items()
@@ -317,7 +338,11 @@ def verify(place: str, as_json: bool) -> None:
     if found.not_noted:
         echo(f"{_NOT_NOTED} ({found.not_noted})", err=True)
     if found.is_last_incomplete:
-        echo("the last backup is incomplete: it could not read a part of the cluster", err=True)
+        echo(
+            "the last backup is incomplete: it could not read a part of the cluster, or may have "
+            "parts of transactions",
+            err=True,
+        )
     if as_json:
         print_json(
             {
@@ -388,7 +413,8 @@ def restore(
 ) -> None:
     """Restore a backup into an empty cluster.
 
-    It first reads the backup and checks the cluster, and writes nothing if something is in the way.
+    It first reads the backup and checks the cluster, and writes nothing if something is in the way,
+    or if retention would delete more than a tenth of a restored partition.
     Records keep their offsets. Only a cluster of Apache Kafka assigns new ones; the offsets of
     groups are then adapted. If the command is interrupted, run it again: it continues. Topics
     reject producers until it has finished. Users keep their passwords.
@@ -438,6 +464,8 @@ def restore(
                     echo(_UNFINISHED, err=True)
                     raise
                 report_restored(done, checked.plan, as_json=as_json)
+                if done.has_low_tokens:
+                    fail(_LOW_TOKENS)
         if checked.damaged:
             fail(damage_text(checked.damaged))
 

@@ -12,6 +12,7 @@ from pegel_tools.addons.backups.earlier import Earlier
 from pegel_tools.addons.backups.format import PARTLY_LOST_MS, Extent, TopicBackup
 from pegel_tools.addons.backups.snapshot import TopicNow
 from pegel_tools.copying.proof import Mark, Proof
+from pegel_tools.copying.settings import tombstones_kept_ms
 
 _NOTHING = Extent(0, 0)
 
@@ -150,6 +151,13 @@ class Copying:
             tp: (self._from[tp], extent.end)
             for tp, extent in self._extents.items()
             if self._from[tp] < extent.end
+        }
+
+    def compacted(self) -> set[str]:
+        return {
+            topic.description.name
+            for topic in self._topics
+            if tombstones_kept_ms(topic.settings.in_effect) is not None
         }
 
     def topic(self, name: str) -> tuple[str, str, int]:

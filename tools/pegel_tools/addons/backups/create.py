@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 
 from pegel.client import AsyncClient
@@ -18,13 +18,16 @@ from pegel_tools.addons.backups.continuing import require_proofs
 from pegel_tools.addons.backups.copying import Copying
 from pegel_tools.addons.backups.earlier import Earlier, check_file, find_earlier
 from pegel_tools.addons.backups.format import BackupError, Moment, TopicBackup, encode
+from pegel_tools.addons.backups.instant import Instant, InstantFinder
 from pegel_tools.addons.backups.inventory import Inventory
-from pegel_tools.addons.backups.shared_state import note_backup, values_of
+from pegel_tools.addons.backups.plan import some
+from pegel_tools.addons.backups.rechecking import next_share
+from pegel_tools.addons.backups.shared_state import note_backup, revision_of, values_of
 from pegel_tools.addons.backups.snapshot import OffsetsOfGroups, TopicNow
 from pegel_tools.addons.backups.stores import Store
 from pegel_tools.addons.backups.unavailable import carry_over, find_unavailable, with_earlier_groups
 from pegel_tools.addons.backups.writing import FILE_BYTES, DataWriter
-from pegel_tools.copying.asking import hidden_topics
+from pegel_tools.copying.asking import all_hidden_topics, hidden_topics
 from pegel_tools.copying.group_settings import settings_of_groups
 from pegel_tools.copying.pace import Pace, Progress
 from pegel_tools.copying.proof import Doubts, Mark, Proof
@@ -39,9 +42,10 @@ class Created:
 
     ``missed``: records that were deleted before they could be copied, by partition. ``held_back``:
     partitions with a transaction that did not end. ``not_noted``: why the cluster, and so its
-    metric, does not know of this backup. ``hidden``: topics of the last backup that this one lacks
-    because the user may no longer see them. ``unavailable``: partitions that could not be read, and
-    why; ``groups_unavailable``: why not all groups could. Both are as in the last backup.
+    metric, does not know of this backup. ``hidden``: topics that this backup lacks because the user
+    may not see them. ``unavailable``: partitions that could not be read, and why;
+    ``groups_unavailable``: why not all groups could. Both are as in the last backup. ``why_split``:
+    why the backup may have parts of transactions.
     """
 
     moment: Moment
@@ -53,6 +57,7 @@ class Created:
     hidden: list[str] = field(default_factory=list)
     unavailable: dict[TopicPartition, str] = field(default_factory=dict)
     groups_unavailable: str = ""
+    why_split: str = ""
 
 
 async def create(
@@ -61,6 +66,7 @@ async def create(
     *,
     timeout: float,
     with_topics: bool = True,
+    only: Collection[str] = (),
     limit: float | None = None,
     on_progress: Callable[[Progress], None] = lambda _: None,
     on_check: Callable[[Progress], None] = lambda _: None,
@@ -70,19 +76,21 @@ async def create(
     """Copy what is new since the last backup in ``store``, up to the log ends of this moment.
 
     The moment exists once everything is copied. If this fails or is interrupted before, the next
-    call continues with what was written. Topics whose files are missing or known to be damaged are
-    copied again. If a part of the cluster is unavailable or damaged for ``timeout`` seconds, the
-    rest is saved, and the moment is not ``is_complete``.
+    call continues with what was written. A share of the earlier files is read again, and topics
+    whose files are missing or damaged are copied again. If a part of the cluster is unavailable or
+    damaged for ``timeout`` seconds, the rest is saved, and the moment is not ``is_complete``.
 
     Args:
         with_topics: otherwise only users, ACLs, quotas, settings of groups and shared state, in a
             store that has no topics.
+        only: these topics, and the offsets of groups in them.
         limit: bytes per second.
-        on_check: the progress of checking what an earlier release has copied, which is done once.
+        on_check: the progress of checking the files of earlier backups.
         transaction_wait: seconds to wait for the end of open transactions.
 
     Raises:
-        BackupError: the backup is damaged, belongs to another cluster, or has topics.
+        BackupError: the backup is damaged, belongs to another cluster, or has other topics; or
+            a topic of ``only`` does not exist.
         PegelError: the cluster does not respond, or not to this user.
     """
     cluster_id = (await client.admin.describe_cluster(timeout=timeout)).cluster_id
@@ -92,6 +100,7 @@ async def create(
         cluster_id,
         timeout=timeout,
         with_topics=with_topics,
+        only=only,
         pace=Pace(limit),
         on_progress=on_progress,
         on_check=on_check,
@@ -99,7 +108,7 @@ async def create(
         file_bytes=file_bytes,
     )
     done = await backup.make()
-    if with_topics and done.moment.is_complete:
+    if with_topics and done.moment.is_complete and not done.hidden:
         try:
             await note_backup(client, done.moment.began_ms, timeout)
         except PegelError as error:  # the backup is good all the same
@@ -116,6 +125,7 @@ class _Backup:
     cluster_id: str
     timeout: float
     with_topics: bool
+    only: Collection[str]
     pace: Pace
     on_progress: Callable[[Progress], None]
     on_check: Callable[[Progress], None]
@@ -126,7 +136,7 @@ class _Backup:
     missed: dict[TopicPartition, int] = field(default_factory=dict)
     progress: Progress = field(default_factory=Progress)
     failures: dict[TopicPartition, PegelError] = field(default_factory=dict)
-    has_checked: bool = False
+    last_checked: int | None = None
 
     async def make(self) -> Created:
         """If partitions fail, continue without them, as after an interruption."""
@@ -143,38 +153,69 @@ class _Backup:
                 self.unavailable |= found
 
     async def _find_earlier(self) -> Earlier:
-        """Find what to build on, after checking the batches that were copied without a check."""
+        """Find what to build on, after checking a share of it, and all that was never checked."""
         earlier = await asyncio.to_thread(find_earlier, self.store, self.cluster_id)
-        if self.has_checked or not earlier.unchecked:
+        if self.last_checked is not None:
             return earlier
-        total, done = sum(earlier.unchecked.values()), 0
-        for number, size in earlier.unchecked.items():
-            await asyncio.to_thread(check_file, earlier.inventory, number)
+        share = next_share(earlier.sizes, earlier.last.last_checked if earlier.last else 0)
+        sizes = earlier.unchecked | {number: earlier.sizes[number] for number in share}
+        total, done, is_intact = sum(sizes.values()), 0, True
+        for number, size in sizes.items():
+            is_intact &= await asyncio.to_thread(check_file, earlier.inventory, number)
             done += size
             self.on_check(Progress(total, done, done))
             await asyncio.sleep(self.pace.pause(self.client._cluster.clock.monotonic(), size))
-        self.has_checked = True
+        self.last_checked = share[-1] if share else 0
+        if is_intact:
+            return earlier
         return await asyncio.to_thread(find_earlier, self.store, self.cluster_id)
+
+    async def _find_instant(self, last_topics: set[str]) -> Instant:
+        client, timeout, only = self.client, self.timeout, self.only
+        if not self.with_topics:
+            if last_topics:
+                raise BackupError(
+                    "this backup has topics: use another location for a backup without topics"
+                )
+            return Instant([], {}, OffsetsOfGroups({}, {}), {}, [])
+        if only:
+            await _require_named(client, only, last_topics, timeout)
+
+        async def list_topics() -> list[TopicNow]:
+            found = await snapshot.topics_of(client, timeout, only or None)
+            return _without_unfinished(found, last_topics)
+
+        instant = await InstantFinder(
+            client,
+            list_topics,
+            names=only,
+            timeout=timeout,
+            transaction_wait=self.transaction_wait,
+            unavailable=self.unavailable,
+            failures=self.failures,
+        ).find()
+        return instant._replace(groups=instant.groups.in_topics(only)) if only else instant
+
+    async def _find_hidden(self, lost: set[str]) -> frozenset[str]:
+        """``lost``: the topics of the last backup that this one lacks."""
+        if self.only or not self.with_topics:
+            return frozenset()
+        hidden = await hidden_topics(self.client, lost)
+        try:
+            return hidden | await all_hidden_topics(self.client, self.timeout)
+        except PegelError as error:
+            if not (error.retriable and self.unavailable):  # then the backup is incomplete anyway
+                raise
+            return hidden
 
     async def _attempt(self) -> Created:
         client, timeout, clock = self.client, self.timeout, self.client._cluster.clock
         earlier = await self._find_earlier()
         last = earlier.last
         last_topics = set() if last is None else {topic.name for topic in last.topics}
-        if last_topics and not self.with_topics:
-            raise BackupError(
-                "this backup has topics: use another location for a backup without topics"
-            )
         began_ms = clock.wall_ms()
-        # Before the log ends: nobody has committed an offset after them.
-        groups = OffsetsOfGroups({}, {})
-        topics: list[TopicNow] = []
-        if self.with_topics:
-            groups = await snapshot.offsets_of_groups(client, timeout)
-            topics = _without_unfinished(await snapshot.topics_of(client, timeout), last_topics)
-        extents, held_back = await snapshot.extents_of(
-            client, topics, timeout, self.transaction_wait, self.unavailable
-        )
+        instant = await self._find_instant(last_topics)
+        topics, extents, groups = instant.topics, instant.extents, instant.groups
         existing = extents.keys() | self.unavailable.keys()
         topics = [t for t in topics if t.partitions and existing.issuperset(t.partitions)]
         taken_ms = max(clock.wall_ms(), began_ms, 0 if last is None else last.taken_ms + 1)
@@ -182,12 +223,13 @@ class _Backup:
         rules = await snapshot.rules_of(client, timeout)
         users = await snapshot.users_of(client, timeout)
         values = await values_of(client, timeout)
+        revision = await revision_of(client, timeout)
         group_settings = await settings_of_groups(client, timeout)
 
         made = Copying(topics, extents, earlier, began_ms)
         await made.continue_earlier(client)
         self.again, self.missed = made.again | self.again, made.missed | self.missed
-        hidden = await hidden_topics(client, last_topics - made.ids.keys())
+        hidden = await self._find_hidden(last_topics - made.ids.keys())
         if groups.why_incomplete and last is not None:
             groups = with_earlier_groups(groups, last, made.ids)
         writer = DataWriter(self.store, earlier.next_file, self.file_bytes)
@@ -196,6 +238,11 @@ class _Backup:
         described = made.described()
         await asyncio.to_thread(_require_files, earlier, writer.last_file, described)
         behind = {tp: ms for tp, ms in made.behind.items() if tp.topic not in made.gone}
+        left_out = [
+            (*tp, *one) for tp, found in instant.left_out.items() for one in sorted(found.items())
+        ]
+        if last is not None:  # an unavailable partition keeps the records of the last backup
+            left_out += [one for one in last.left_out if TopicPartition(*one[:2]) in behind]
         moment = Moment(
             cluster_id=self.cluster_id,
             began_ms=began_ms,
@@ -213,6 +260,10 @@ class _Backup:
             behind=tuple((*tp, ms) for tp, ms in behind.items()),
             has_stale_groups=bool(groups.why_incomplete),
             is_checked=True,
+            left_out=tuple(left_out),
+            may_be_split=bool(instant.why_split or instant.held_back),
+            revision=revision,
+            last_checked=self.last_checked or 0,
         )
         await asyncio.to_thread(self.store.create, moment.path, [encode(moment)])
         return Created(
@@ -220,10 +271,11 @@ class _Backup:
             self.progress.bytes_done,
             self.again,
             self.missed,
-            held_back,
+            instant.held_back,
             hidden=sorted(hidden),
             unavailable={tp: self.unavailable[tp] for tp in behind},
             groups_unavailable=groups.why_incomplete,
+            why_split=instant.why_split,
         )
 
     async def _copy(self, made: Copying, writer: DataWriter) -> None:
@@ -246,22 +298,47 @@ class _Backup:
             if pause := self.pace.pause(cluster.clock.monotonic(), size):
                 await asyncio.sleep(pause)
 
-        wanted = made.wanted()
+        wanted, compacted = made.wanted(), made.compacted()
         left = sum(end - start for start, end in wanted.values())
         progress.offsets_total = progress.offsets_done + left
         try:
-            made.gone = await read_partitions(
-                cluster,
-                wanted,
-                made.ids,
-                seen_by_readers,
-                take,
-                timeout=self.timeout,
-                checked=True,
-                failures=self.failures,
-            )
+            # Compacted topics come first: the longer they wait, the more likely a record from after
+            # the backup's end replaces one that is still to be copied.
+            for is_compacted in True, False:
+                made.gone |= await read_partitions(
+                    cluster,
+                    {
+                        tp: one
+                        for tp, one in wanted.items()
+                        if (tp.topic in compacted) is is_compacted
+                    },
+                    made.ids,
+                    seen_by_readers,
+                    take,
+                    timeout=self.timeout,
+                    checked=True,
+                    failures=self.failures,
+                )
         finally:
             await writer.flush()  # the next backup continues from there
+
+
+async def _require_named(
+    client: AsyncClient, names: Collection[str], last_topics: set[str], timeout: float
+) -> None:
+    """Check that the named topics exist, and that they include those of the last backup."""
+    listed = {topic.name for topic in await client.admin.list_topics(timeout=timeout)}
+    if missing := sorted(set(names) - listed):
+        raise BackupError(
+            f"topic {missing[0]!r} does not exist, or this user may not see it: `pegel topics "
+            "list` shows the names"
+        )
+    # Otherwise a restore would lack them, and pruning would remove their records.
+    if others := sorted((last_topics & listed) - set(names)):
+        raise BackupError(
+            f"the last backup here also has {some(others)}: name these topics too, or use another "
+            "location"
+        )
 
 
 def _without_unfinished(topics: list[TopicNow], known: set[str]) -> list[TopicNow]:

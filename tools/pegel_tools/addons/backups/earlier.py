@@ -20,7 +20,8 @@ class Earlier:
     ``last``: the newest moment that can be read. ``copies``: what was written, by topic.
     ``coverage``: what is still there. ``last_file``, ``next_file``: the numbers of the newest
     complete data file, and for the next one. ``unchecked``: the sizes, by number, of the files in
-    which an earlier release may have stored damaged batches of these copies.
+    which an earlier release may have stored damaged batches of these copies. ``sizes``: those of
+    all sound files of these copies.
     """
 
     last: Moment | None
@@ -30,6 +31,7 @@ class Earlier:
     last_file: int
     next_file: int
     unchecked: dict[int, int]
+    sizes: dict[int, int]
 
 
 def find_earlier(store: Store, cluster_id: str) -> Earlier:
@@ -49,26 +51,31 @@ def find_earlier(store: Store, cluster_id: str) -> Earlier:
     current = {
         (name, copy.began) for some in (found, copies(last, ())) for name, copy in some.items()
     }
+    sizes = {}
     checked_until = last_file if last is not None and last.is_checked else 0
     for file in inventory.sound_files():
         coverage.add_file(file)
-        is_checked = file.is_checked or file.number <= checked_until
-        if not is_checked and any((piece.topic, piece.copy) in current for piece in file.pieces):
-            unchecked[file.number] = file.size
+        if any((piece.topic, piece.copy) in current for piece in file.pieces):
+            sizes[file.number] = file.size
+            if not file.is_checked and file.number > checked_until:
+                unchecked[file.number] = file.size
     return Earlier(
         last,
         found,
         inventory,
         coverage,
         unchecked=unchecked,
+        sizes=sizes,
         last_file=newer[-1].number if newer else last_file,
         next_file=max(number, last_file + 1),  # pruning may have removed the newest files
     )
 
 
-def check_file(inventory: Inventory, number: int) -> None:
-    """Read a data file, and note it in the store if it is damaged. Raises BackupError."""
+def check_file(inventory: Inventory, number: int) -> bool:
+    """Whether a data file is intact. Damage is noted in the store. Raises BackupError."""
     try:
         read_whole(inventory.store, description_of(inventory.store, number))
     except DamagedFileError:
         inventory.note_damage(number)
+        return False
+    return True

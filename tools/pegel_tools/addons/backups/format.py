@@ -34,7 +34,18 @@ from pegel_tools.copying.proof import Mark
 # Format 2 added the settings that topics inherit.
 FORMAT, _OLDEST_FORMAT = 2, 1
 DATA, MOMENTS = "data", "moments"
-_ADDITIONS = ("marks", "behind", "has_stale_groups", "complete_ms", "crcs", "is_checked")
+_ADDITIONS = (
+    "marks",
+    "behind",
+    "has_stale_groups",
+    "complete_ms",
+    "crcs",
+    "is_checked",
+    "left_out",
+    "may_be_split",
+    "revision",
+    "last_checked",
+)
 # The time at which a partition counts as complete if some of its stored records were lost. It is so
 # long ago that no backup of a compacted topic builds on the rest.
 PARTLY_LOST_MS = 1
@@ -189,6 +200,11 @@ class Moment:
     ``has_stale_groups``: a coordinator was unavailable.
 
     ``is_checked``: the batches of all its data files were checked, whichever release wrote them.
+    ``last_checked``: the number of the last file that this backup has read again.
+
+    ``left_out`` has the topic, partition, producer id and first offset of each transaction that was
+    open. Its batches are stored if it was committed later, but only later moments include them.
+    ``may_be_split``: transactions may be included in part. ``revision``: that of shared state.
     """
 
     cluster_id: str
@@ -207,10 +223,14 @@ class Moment:
     behind: tuple[tuple[str, int, int], ...] = ()
     has_stale_groups: bool = False
     is_checked: bool = False
+    left_out: tuple[tuple[str, int, int, int], ...] = ()
+    may_be_split: bool = False
+    revision: int = 0
+    last_checked: int = 0
 
     @property
     def is_complete(self) -> bool:
-        return not (self.behind or self.has_stale_groups)
+        return not (self.behind or self.has_stale_groups or self.may_be_split)
 
     @property
     def path(self) -> str:
@@ -289,7 +309,8 @@ def decode_moment(data: bytes, path: str) -> Moment:
         values = content.get("shared_state", ())  # missing in earlier backups
         content["shared_state"] = tuple(ValueBackup(**one) for one in values)
         content["marks"] = tuple((t, p, Mark(*mark)) for t, p, mark in content.get("marks", ()))
-        content["behind"] = tuple(map(tuple, content.get("behind", ())))
+        for name in ("behind", "left_out"):
+            content[name] = tuple(map(tuple, content.get(name, ())))
         return Moment(**content)
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         raise _unreadable(path, error) from None

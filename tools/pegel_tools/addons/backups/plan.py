@@ -22,6 +22,7 @@ from pegel_tools.copying.settings import (
 )
 
 _NAMES_SHOWN = 5
+_SEGMENT_BYTES = "segment.bytes"
 _KEEP = f"--set {RETENTION_MS}=-1 --set {RETENTION_BYTES}=-1"
 
 
@@ -71,7 +72,8 @@ class CheckedPartition(NamedTuple):
 
     ``has_others``: it has records that are not from the backup. ``oldest_ms``: the time of the
     oldest batch to restore, if there is one. ``has_deleted``: its log begins later than the backup,
-    and records can only be appended.
+    and records can only be appended. ``first_tenth_ms``: the newest time in the batches that begin
+    in the first tenth of its offsets.
     """
 
     end: int
@@ -79,6 +81,7 @@ class CheckedPartition(NamedTuple):
     oldest_ms: int | None = None
     has_others: bool = False
     has_deleted: bool = False
+    first_tenth_ms: int | None = None
 
 
 class CheckedTopic(NamedTuple):
@@ -100,6 +103,8 @@ class TopicPlan:
     ``is_complete``: it has all its records, and may be in use. It keeps its settings, and groups
     keep their offsets in it, so that a repeated restore takes nothing back.
     ``keeps_all``: with the settings of the backup and the operator, retention would delete nothing.
+    ``undone_by``: the settings by which retention would delete much, and that the operator has not
+    chosen.
     """
 
     checked: CheckedTopic
@@ -109,6 +114,7 @@ class TopicPlan:
     meanwhile: Mapping[str, str]
     is_complete: bool
     keeps_all: bool
+    undone_by: tuple[str, ...] = ()
 
     @property
     def name(self) -> str:
@@ -178,7 +184,29 @@ def _plan_topic(checked: CheckedTopic, survey: Survey, asked: Changes, now_ms: i
     meanwhile = while_restoring(
         settings, now, same_offsets=survey.same_offsets, fenced=survey.can_fence and is_pending
     )
-    return plan(settings, meanwhile, is_complete=False)
+    undoing = _undoing(checked, {**now.inherited, **settings}, now_ms)
+    undone_by = tuple(key for key in undoing if asked.get(key) is None)
+    return plan(settings, meanwhile, is_complete=False, undone_by=undone_by)
+
+
+def _undoing(checked: CheckedTopic, settings: Mapping[str, str], now_ms: int) -> Iterator[str]:
+    """The settings by which retention would delete more than a tenth of a partition.
+
+    A topic that is as old as its retention always has some records that are about to expire.
+    """
+    if "delete" not in settings.get(CLEANUP_POLICY, "delete"):
+        return
+    retention = settings.get(RETENTION_MS, "").strip()
+    times = [p.first_tenth_ms for p in checked.partitions if p.first_tenth_ms is not None]
+    if retention.isdecimal() and times and min(times) < now_ms - int(retention):
+        yield RETENTION_MS
+    size_max = settings.get(RETENTION_BYTES, "").strip()
+    size = max((partition.size for partition in checked.partitions), default=0)
+    # Brokers delete only whole segments, and only if the rest is still as large as the limit.
+    segment = settings.get(_SEGMENT_BYTES, "").strip()
+    least = max(size // 10, int(segment) if segment.isdecimal() else 0)
+    if size_max.isdecimal() and size - int(size_max) > least:
+        yield RETENTION_BYTES
 
 
 def _keeps_all(checked: CheckedTopic, settings: Mapping[str, str], now_ms: int) -> bool:
@@ -219,6 +247,8 @@ def _gaps(moment: Moment, topics: Sequence[TopicPlan]) -> Iterator[str]:
         )
     if moment.has_stale_groups:
         yield "this backup could not read all groups: some may be missing, or have older offsets"
+    if moment.may_be_split:
+        yield "some transactions may be restored in part, or without their offsets of groups"
 
 
 def _notes(topics: Sequence[TopicPlan], survey: Survey) -> Iterator[str]:
@@ -257,6 +287,12 @@ def obstacles(plan: Plan, survey: Survey) -> Iterator[str]:
             yield (
                 f"{why}: stop its clients and delete it, or restore it under another name with "
                 f"--topic {topic.checked.topic.name} --as NAME"
+            )
+    for key in RETENTION_MS, RETENTION_BYTES:
+        if names := [topic.name for topic in plan.topics if key in topic.undone_by]:
+            yield (
+                f"{some(names)}: retention would delete restored records within minutes, because "
+                f"of {key}: keep them with --set {key}=-1, or choose another limit with --set"
             )
     for groups, is_share in (plan.groups, False), (plan.share_groups, True):
         for name in groups:

@@ -33,7 +33,7 @@ from pegel_tools.addons.backups.plan import (
     obstacles,
     plan_restore,
 )
-from pegel_tools.addons.backups.shared_state import note_backup, restore_values
+from pegel_tools.addons.backups.shared_state import continue_revisions, note_backup, restore_values
 from pegel_tools.addons.backups.source import StoredTopic, find_topics
 from pegel_tools.addons.backups.stored import StoredPartition
 from pegel_tools.addons.backups.stores import Store
@@ -58,6 +58,7 @@ class Restored:
     support; ``values_left_out``: entries of shared state, for the same reason.
     ``settings_refused``: groups whose settings the brokers refuse, and why. ``unreadable``: for
     partitions with batches whose records cannot be read, the first and last offset of each.
+    ``has_low_tokens``: the brokers cannot continue fencing tokens above those of the backup.
     """
 
     moment: Moment
@@ -71,6 +72,7 @@ class Restored:
     values_left_out: int = 0
     settings_refused: dict[str, str] = field(default_factory=dict)
     unreadable: dict[str, list[tuple[int, int]]] = field(default_factory=dict)
+    has_low_tokens: bool = False
 
 
 class _Partition(NamedTuple):
@@ -284,6 +286,8 @@ async def carry_out(
         if plan.same_offsets and one.stored.start:
             await trim(client, tp, one.stored.start, timeout)
 
+    if plan.is_whole:  # First, so that no program gets a low token while the records are written.
+        done.has_low_tokens = not await continue_revisions(client, moment.revision, timeout)
     await prepare_topics(client, plan.topics, timeout)
     _, written = await _each_partition(
         client, checked.partitions, write_one, Pace(limit), on_progress

@@ -85,6 +85,7 @@ def report_restored(done: Restored, plan: Plan, *, as_json: bool) -> None:
                 "groups_left_out": done.groups_left_out,
                 "values_left_out": done.values_left_out,
                 "settings_refused": done.settings_refused,
+                "low_tokens": done.has_low_tokens,
                 "unreadable": done.unreadable,
                 "notes": plan.notes,
             }

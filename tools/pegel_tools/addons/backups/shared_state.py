@@ -20,7 +20,7 @@ from pegel.protocol.messages.watch_state import (
     WatchStateRequest,
     WatchStateResponse,
 )
-from pegel.protocol.shared_state import EVERYTHING, LAST_BACKUP, OperationKind
+from pegel.protocol.shared_state import EVERYTHING, LAST_BACKUP, MIN_REVISION_MAX, OperationKind
 from pegel_tools.addons.backups.format import ValueBackup
 
 # Of one request: entries that are read, and entries and bytes that are written.
@@ -28,6 +28,9 @@ _READ_AT_ONCE = 200
 _WRITTEN_AT_ONCE, _BYTES_AT_ONCE = 100, 256 * 1024
 # For a broker that does not know of the last changes yet.
 _WAIT_MS = 100
+# More changes than a cluster makes between a backup and its loss.
+_REVISION_GAP = 10**12
+_RESTORE_KEY = "pegel/restore"
 
 
 async def values_of(client: AsyncClient, timeout: float) -> tuple[ValueBackup, ...]:
@@ -55,7 +58,7 @@ async def values_of(client: AsyncClient, timeout: float) -> tuple[ValueBackup, .
     return tuple(
         ValueBackup(key, base64.b64encode(entry.value).decode())
         for key, entry in sorted(found.items())
-        if not entry.session_id and key != LAST_BACKUP
+        if not entry.session_id and key not in (LAST_BACKUP, _RESTORE_KEY)
     )
 
 
@@ -87,6 +90,32 @@ async def restore_values(client: AsyncClient, values: Sequence[ValueBackup], tim
         if await _ask(client, portion, timeout) is None:
             return len(values)
     return 0
+
+
+async def revision_of(client: AsyncClient, timeout: float) -> int:
+    """The current revision, which no fencing token exceeds; 0 if there is no shared state."""
+    operation = StateOperation(kind=OperationKind.GET, range_end=EVERYTHING, limit=1)
+    response = await _ask(client, [operation], timeout)
+    return 0 if response is None else response.revision
+
+
+async def continue_revisions(client: AsyncClient, backed_up: int, timeout: float) -> bool:
+    """Make all later revisions and fencing tokens higher than those of the backup's cluster.
+
+    That cluster went on after the backup, and earlier releases did not save the revision at all. So
+    revisions continue at the time in microseconds, which is also above those of an earlier restore.
+    Returns False if the cluster has shared state, but cannot raise its revision.
+    """
+    now = client._cluster.clock.wall_ms() * 1000
+    least = min(max(backed_up + _REVISION_GAP, now), MIN_REVISION_MAX)
+    # Only a change has a revision.
+    put = StateOperation(kind=OperationKind.PUT, key=_RESTORE_KEY, keys_only=True)
+    response = await _ask(client, [put], timeout, min_revision=least)
+    if response is None:
+        return True
+    delete = StateOperation(kind=OperationKind.DELETE, key=_RESTORE_KEY, keys_only=True)
+    await _ask(client, [delete], timeout)
+    return response.revision >= least
 
 
 async def is_offered(client: AsyncClient, timeout: float) -> bool:
@@ -131,13 +160,15 @@ def _portions(values: Iterable[ValueBackup]) -> Iterator[list[StateOperation]]:
 
 
 async def _ask(
-    client: AsyncClient, operations: list[StateOperation], timeout: float
+    client: AsyncClient, operations: list[StateOperation], timeout: float, min_revision: int = 0
 ) -> StateTransactionResponse | None:
     """None if there is no shared state."""
     requests = StateRequests(client._cluster)
     try:
         return await requests.transact(
-            StateTransactionRequest(success=operations), "shared state", timeout
+            StateTransactionRequest(success=operations, min_revision=min_revision),
+            "shared state",
+            timeout,
         )
     except UnsupportedFeatureError:
         return None

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Collection, Iterable, Mapping
+from collections.abc import Awaitable, Collection, Mapping
 from typing import NamedTuple, TypeVar
 
 from pegel.addons.queues.offsets import share_positions
@@ -13,10 +13,7 @@ from pegel.admin.types import (
     TopicDescription,
 )
 from pegel.client import AsyncClient
-from pegel.cluster.cluster import Cluster
-from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
-from pegel.cluster.stored_batches import deleted_topics
-from pegel.errors import BrokerError, PegelError, TopicNotFoundError, UnsupportedVersionError
+from pegel.errors import BrokerError, PegelError, UnsupportedVersionError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_credentials import (
     DescribeCredentialsRequest,
@@ -38,8 +35,6 @@ from pegel_tools.copying.settings import TopicSettings, tombstones_kept_ms
 from pegel_tools.health.listings import leaderless, listed_groups
 
 T = TypeVar("T")
-
-_READ_COMMITTED = 1
 
 
 class TopicNow(NamedTuple):
@@ -76,6 +71,18 @@ class OffsetsOfGroups(NamedTuple):
     share: dict[str, tuple[GroupOffset, ...]]
     why_incomplete: str = ""
 
+    def in_topics(self, names: Collection[str]) -> OffsetsOfGroups:
+        """Only the offsets in these topics."""
+
+        def only(groups: dict[str, tuple[GroupOffset, ...]]) -> dict[str, tuple[GroupOffset, ...]]:
+            return {
+                group: wanted
+                for group, offsets in groups.items()
+                if (wanted := tuple(one for one in offsets if one.topic in names))
+            }
+
+        return self._replace(committed=only(self.committed), share=only(self.share))
+
 
 async def offsets_of_groups(client: AsyncClient, timeout: float) -> OffsetsOfGroups:
     """What each group has committed, and where each share group is, as far as brokers answer."""
@@ -90,7 +97,6 @@ async def offsets_of_groups(client: AsyncClient, timeout: float) -> OffsetsOfGro
             reasons.append(str(error))
             return None
 
-    await if_available(_wait_for_coordinators(client, timeout))
     groups, why_incomplete = await if_available(listed_groups(client.admin, timeout)) or ([], "")
     if why_incomplete:
         reasons.append(why_incomplete)
@@ -101,17 +107,21 @@ async def offsets_of_groups(client: AsyncClient, timeout: float) -> OffsetsOfGro
     return found._replace(why_incomplete=reasons[0]) if reasons else found
 
 
-async def _wait_for_coordinators(client: AsyncClient, timeout: float) -> None:
-    """Wait for elections, so that a failover does not leave a backup without some groups."""
+async def wait_for_coordinators(client: AsyncClient, timeout: float) -> str:
+    """Wait for elections, so that a failover does not leave a backup without some groups.
+
+    Returns why groups are still unavailable, or "".
+    """
     cluster, attempts = client._cluster, 0
     deadline = cluster.clock.monotonic() + timeout
     while waiting := leaderless(
         await client.admin.list_topics(internal=True, timeout=timeout), GROUPS_TOPIC
     ):
         if cluster.clock.monotonic() >= deadline:
-            raise PegelError(f"{GROUPS_TOPIC}-{min(waiting)} has no leader", retriable=True)
+            return f"{GROUPS_TOPIC}-{min(waiting)} has no leader"
         await asyncio.sleep(cluster.retry_pause(attempts))
         attempts += 1
+    return ""
 
 
 async def _offsets_of(
@@ -126,59 +136,6 @@ async def _offsets_of(
 
 def _is_share(group: GroupListing) -> bool:
     return group.type.lower() == "share"
-
-
-async def extents_of(
-    client: AsyncClient,
-    topics: Iterable[TopicNow],
-    timeout: float,
-    transaction_wait: float,
-    unavailable: Collection[TopicPartition] = (),
-) -> tuple[dict[TopicPartition, Extent], list[TopicPartition]]:
-    """Where each partition begins, and where it ends for readers of committed records.
-
-    Whatever is acknowledged before the call is included: if a transaction is open, waits up to
-    ``transaction_wait`` seconds for its end. Also returns the partitions where that was too short.
-    Topics that are deleted meanwhile are left out, and so are ``unavailable`` partitions.
-    """
-    cluster = client._cluster
-    deadline = cluster.clock.monotonic() + transaction_wait
-    left = {topic.description.name: topic for topic in topics}
-    ids = {name: str(topic.description.topic_id) for name, topic in left.items()}
-    while True:
-        wanted = [tp for topic in left.values() for tp in topic.partitions if tp not in unavailable]
-        try:
-            return await _extents(cluster, wanted, timeout, deadline)
-        except TopicNotFoundError:
-            gone = await deleted_topics(cluster, left, ids, timeout)
-            if not gone:
-                raise
-            left = {name: topic for name, topic in left.items() if name not in gone}
-
-
-async def _extents(
-    cluster: Cluster, wanted: list[TopicPartition], timeout: float, deadline: float
-) -> tuple[dict[TopicPartition, Extent], list[TopicPartition]]:
-    starts = await list_offsets(cluster, dict.fromkeys(wanted, EARLIEST), timeout=timeout)
-    acknowledged = await list_offsets(cluster, dict.fromkeys(wanted, LATEST), timeout=timeout)
-    ends: dict[TopicPartition, int] = {}
-    waiting, attempts = wanted, 0
-    while waiting:
-        found = await list_offsets(
-            cluster,
-            dict.fromkeys(waiting, LATEST),
-            timeout=timeout,
-            isolation_level=_READ_COMMITTED,
-        )
-        ends |= {tp: answer.offset for tp, answer in found.items()}
-        waiting = [tp for tp in waiting if ends[tp] < acknowledged[tp].offset]
-        if cluster.clock.monotonic() >= deadline:
-            break
-        if waiting:
-            await asyncio.sleep(cluster.retry_pause(attempts))
-            attempts += 1
-    extents = {tp: Extent(min(starts[tp].offset, end), end) for tp, end in ends.items()}
-    return extents, waiting
 
 
 async def quotas_of(client: AsyncClient, timeout: float) -> tuple[QuotaBackup, ...]:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
+from contextlib import suppress
 from itertools import chain
 from typing import NamedTuple
 
 from pegel_tools.addons.backups.batches import Cut, cut_at
+from pegel_tools.addons.backups.between import Commit, commits_in, whole_commits
 from pegel_tools.addons.backups.choice import (
     Choice,
     ChosenPartition,
@@ -52,7 +54,7 @@ def find_topics(
         wanted = _wanted(choose([choice.moment], until_ms), only)
     # Of two files with the same piece, the first is used. A damaged file may still have good ones.
     files.sort(key=lambda one: (not inventory.is_sound(one), not inventory.has_full_size(one)))
-    stored = _partitions(store, Pieces(files), wanted, until_ms)
+    stored = _partitions(store, Pieces(files), wanted, choice, until_ms)
     found = []
     for chosen in wanted:
         partitions = [stored[chosen.topic.name, n] for n in range(len(chosen.partitions))]
@@ -81,7 +83,7 @@ def _has_all(coverage: Coverage, topics: list[ChosenTopic]) -> bool:
 
 
 def _partitions(
-    store: Store, pieces: Pieces, topics: list[ChosenTopic], until_ms: int | None
+    store: Store, pieces: Pieces, topics: list[ChosenTopic], choice: Choice, until_ms: int | None
 ) -> dict[_Key, StoredPartition]:
     chosen, parts = {}, {}
     for topic in topics:
@@ -91,6 +93,10 @@ def _partitions(
     cuts = {key: Cut(one.end, one.end, {}) for key, one in chosen.items()}
     if until_ms is not None:
         cuts |= _cuts_at(store, chosen, parts, until_ms)
+    cuts = _with_left_out(cuts, choice.moment)
+    if until_ms is not None and any(cut.committed for cut in cuts.values()):
+        whole = whole_commits(_commits(store, pieces, choice, until_ms))
+        cuts = {key: cut._replace(committed=whole.get(key, {})) for key, cut in cuts.items()}
     for key, cut in cuts.items():
         parts[key] = [part for part in parts[key] if part.piece.start < cut.offset]
     small = SmallPieces(store, chain.from_iterable(parts.values()))
@@ -98,6 +104,35 @@ def _partitions(
         key: StoredPartition(store, small, key[1], parts[key], one.start, cuts[key])
         for key, one in chosen.items()
     }
+
+
+def _with_left_out(cuts: dict[_Key, Cut], moment: Moment) -> dict[_Key, Cut]:
+    """Add the transactions that were open at the moment."""
+    left_out: dict[_Key, dict[int, int]] = {}
+    for name, number, producer_id, first in moment.left_out:
+        # Before the first backup, nothing is sure, and the markers decide about all transactions.
+        if (name, number) in cuts and first < cuts[name, number].sure_until:
+            left_out.setdefault((name, number), {})[producer_id] = first
+    return cuts | {key: cuts[key]._replace(left_out=found) for key, found in left_out.items()}
+
+
+def _commits(store: Store, pieces: Pieces, choice: Choice, until_ms: int) -> Iterator[Commit]:
+    """The commits between two backups, also in the topics that are not restored now.
+
+    Topics that are restored one by one then get the same transactions. A restore names the damage
+    in its own topics, and must not fail because of damage in the others.
+    """
+    for topic in choice.topics:
+        for number, one in enumerate(topic.partitions):
+            key = topic.topic.name, number
+            with suppress(BackupError):
+                tail = pieces.between(topic.topic, number, one.sure_until, one.end)
+                cuts = _with_left_out(
+                    _cuts_at(store, {key: one}, {key: tail}, until_ms), choice.moment
+                )
+                if key in cuts:
+                    batches = batches_of(store, tail, None, lambda *_: None)
+                    yield from commits_in(key, batches, cuts[key])
 
 
 def _cuts_at(

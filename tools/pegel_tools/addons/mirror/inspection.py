@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from pegel.batches import BatchFetcher
 from pegel.client import AsyncClient
+from pegel.errors import AuthorizationError, PegelError
 from pegel.runtime import Clock
 from pegel.runtime.plurals import counted
 from pegel.types import TopicPartition
@@ -28,7 +29,7 @@ from pegel_tools.addons.mirror.verdict import (
     assess,
     waiting_offsets,
 )
-from pegel_tools.copying.asking import each, topic_ids
+from pegel_tools.copying.asking import all_hidden_topics, each, topic_ids
 from pegel_tools.copying.proof import bounds_of, headers_at
 from pegel_tools.copying.settings import RETENTION_MS, retention_limit, tombstones_kept_ms
 
@@ -61,6 +62,7 @@ class Inspection:
         seen = Seen(self.clock.wall_ms(), source, ledger.owner, dict(ledger.positions))
         await self.look_at_copies(seen)
         await self._look_again(seen, ledger)
+        seen.hidden = await self._hidden_topics()
         known = seen.known(route)
         seen.bounds = await bounds_of(self.source, source.readable)
         seen.proofs = await History(self.source, self.destination, route).prove(known, seen.bounds)
@@ -78,6 +80,16 @@ class Inspection:
             and (copy := copy_of(route, tp)) in ledger.positions
         }
         return seen
+
+    async def _hidden_topics(self) -> frozenset[str] | None:
+        try:
+            return await all_hidden_topics(self.source)
+        except AuthorizationError:
+            return None
+        except PegelError as error:
+            if not error.retriable:
+                raise
+            return frozenset()  # a broker is down, and the verdict names what that costs
 
     async def look_at_copies(self, seen: Seen) -> None:
         """Add to ``seen`` the copies' settings, and how their logs begin and end."""

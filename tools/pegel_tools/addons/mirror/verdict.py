@@ -95,6 +95,7 @@ class Seen:
         is_inside: seen by the running mirror. Its session compares the ends of the logs, and stores
             the results in the positions.
         groups: why groups could not continue in the destination.
+        hidden: the source's topics that the user may not see; ``None`` if it cannot find out.
     """
 
     now_ms: int
@@ -109,6 +110,7 @@ class Seen:
     deleted_heads: Mapping[TopicPartition, bool] = field(default_factory=dict)
     groups: Sequence[str] = ()
     is_inside: bool = False
+    hidden: frozenset[str] | None = frozenset()
 
     def known(self, route: Route) -> dict[TopicPartition, Position]:
         """The readable partitions that have a ``position``."""
@@ -246,6 +248,15 @@ def _of_route(route: Route, seen: Seen) -> Iterator[Finding]:
     elif not seen.is_inside and seen.now_ms - owner.seen_ms > max(_SILENT_MS, 3 * owner.slowest_ms):
         silence = show_seconds((seen.now_ms - owner.seen_ms) / 1000)
         yield Finding(Kind.WARNING, f"the mirror has not written for {silence}")
+    if seen.hidden is None:
+        text = (
+            f"hidden topics cannot be found: this user may not describe the cluster {route.source}"
+        )
+        yield Finding(Kind.NOTE, text)
+    elif hidden := seen.hidden - seen.source.hidden:
+        for name in sorted(hidden.intersection(route.chosen_topics(names | hidden))):
+            text = f"{name} is not copied: let this user read it, or name the topics to copy"
+            yield Finding(Kind.LOSS, text)
     yield from (Finding(Kind.BROKEN, text) for text in route.unmatched_topics(names))
     yield from (Finding(Kind.UNUSED, t) for t in route.unmatched_topics(names, wildcards=True))
     yield from (Finding(Kind.WARNING, text) for text in seen.groups)

@@ -15,7 +15,7 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionResponse,
 )
 from pegel.protocol.schema import Message
-from pegel.protocol.shared_state import OperationKind, resource_of
+from pegel.protocol.shared_state import MIN_REVISION_MAX, OperationKind, resource_of
 from pegel.security.acl.rules import Operation as Right
 from pegel.security.acl.rules import words
 from pegel_broker.addons.locks.access import StateAccess, StateAccessError
@@ -90,7 +90,11 @@ def _checked(request: Request[StateTransactionRequest], rights: StateRights) -> 
         operations_of(message.failure),
         rights.principal,
         request_id=request_id_of(request, message.request_id),
+        min_revision=message.min_revision,
     )
+    if asked.min_revision > MIN_REVISION_MAX:
+        text = f"The revision can be raised to at most {MIN_REVISION_MAX:,}."
+        raise StateError(ErrorCode.INVALID_REQUEST, text)
     check_offered(request.broker.image)
     check_transaction(LIMITS, compares, (*asked.success, *asked.failure))
     check_rights(rights, asked)

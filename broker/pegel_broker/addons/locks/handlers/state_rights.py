@@ -57,6 +57,9 @@ class StateRights:
             return True
         return self._may(*right, False)
 
+    def may_raise_revision(self) -> bool:
+        return self._may(Operation.ALTER, Resource.CLUSTER, CLUSTER_NAME, False)
+
     def sees_all_sessions(self) -> bool:
         return self._may(Operation.DESCRIBE, Resource.CLUSTER, CLUSTER_NAME, True)
 
@@ -78,6 +81,11 @@ def check_rights(rights: StateRights, asked: ChangeStateRequest) -> None:
     """Rights on all keys that the request names; ranges are only as wide as the client's rights."""
     if not rights.restricted:
         return
+    if asked.min_revision and not rights.may_raise_revision():
+        raise StateError(
+            ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+            f"The client lacks the right: {words(Operation.ALTER)} on the cluster",
+        )
     named = [o for o in (*asked.success, *asked.failure) if o.range_end is None]
     seen = [o.key for o in named if o.kind == OperationKind.GET]
     for operation, keys in (
