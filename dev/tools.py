@@ -154,6 +154,9 @@ _CAMPAIGNS = {
         needs=_FOR_MEASURING,
     ),
     "overload": Tool("overload brokers; no leader may move for slowness", "dev.campaigns.overload"),
+    "chores": Tool(
+        "trim, move and restart on slow disks; no write may wait", "dev.campaigns.chores"
+    ),
     "bit-flips": Tool("flip a bit on each broker under load", "dev.campaigns.bit_flips"),
     "crash-points": Tool(
         "damage files at each byte, and crash at each disk call", "dev.campaigns.crash_points"

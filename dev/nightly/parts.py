@@ -33,6 +33,7 @@ GROUPS = {
         Part("ordinary-life", "ordinary-life --minutes 3", 20),
         Part("rolling-update", "rolling-update", 30, _HOSTS),
         Part("corrected", "corrected --times 1 --workers 0 -k test_each_order_once", 30),
+        Part("chores", "chores", 20),
         Part("overload", "overload --seconds 90", 20),
         Part("rehearsal", "rehearsal", 90, (*_HOSTS, "debootstrap", "systemd-nspawn")),
     ),
