@@ -324,7 +324,8 @@ async def _locks(client: AsyncClient, _given: Arguments) -> Told:
                 "more": max(0, len(queue.places) - WAITING_MAX),
             }
             for queue in queues[:LOCKS_MAX]
-        ]
+        ],
+        "count": len(queues),
     }
 
 

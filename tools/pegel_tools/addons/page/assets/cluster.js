@@ -3,7 +3,7 @@ import { html, useState } from "./view.js";
 import { useCluster } from "./live.js";
 import { Problems } from "./verdict.js";
 import { AlterSetting } from "./changes.js";
-import { Problem, Settings, Table, Unchecked, useAnswer } from "./parts.js";
+import { Cut, Problem, Settings, Table, Unchecked, useAnswer } from "./parts.js";
 import { bytes, clockTime, number, t } from "./words.js";
 
 const LOOK = { healthy: "good", unknown: "warn", degraded: "warn", unavailable: "bad" };
@@ -83,7 +83,8 @@ function Locks() {
     ${error ? html`<p class="quiet">${error}</p>` : found && html`<${Table} label=${t("locks")} empty=${t("locks.none")} right=${[3]}
       head=${["lock", "owner", "since", "token", "waiting"].map((key) => t(`column.${key}`))}
       rows=${found.locks.map((l) => [l.election ? t("locks.election", { name: l.name }) : l.name, who(l.owner), clockTime(l.owner.since_ms), l.owner.token,
-        [...l.waiting.map(who), ...(l.more ? [t("locks.more", { n: l.more })] : [])].join(", ")])} />`}`;
+        [...l.waiting.map(who), ...(l.more ? [t("locks.more", { n: l.more })] : [])].join(", ")])} />
+      <${Cut} shown=${found.locks.length} all=${found.count} />`}`;
 }
 
 function Rights() {
