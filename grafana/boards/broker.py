@@ -224,6 +224,20 @@ BROKER = Dashboard(
             "well under a second after a clean stop.",
             "seconds after a crash: segments are checked.",
         ),
+        Panel(
+            "Replicas, as a share of what the broker can hold",
+            (
+                by_node(
+                    f"pegel_replica_partitions{{{N}}} / pegel_replica_partitions_max{{{N}}}",
+                    silent="nothing bounds the number of replicas",
+                ),
+            ),
+            "percentunit",
+            "below 80 %.",
+            "runbook: PegelReplicasNearLimit.",
+            limits=((0.8, "orange"),),
+            width=24,
+        ),
         Row("Network and process"),
         Panel(
             "Connections of clients",

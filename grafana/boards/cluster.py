@@ -217,11 +217,13 @@ CLUSTER = Dashboard(
                 unit,
                 "the applications that you expect. Each broker reports its first ten clients, with their users, and with their addresses if they have a default id.",
                 "ask the client's owner, or limit it with `pegel quotas`.",
+                width=12,
             )
             for what, metric, unit in (
                 ("requests", "pegel_client_requests_per_second", "reqps"),
                 ("bytes in", "pegel_client_received_bytes_per_second", "Bps"),
                 ("bytes out", "pegel_client_sent_bytes_per_second", "Bps"),
+                ("connections", "pegel_client_connections", "short"),
             )
         ),
         Row("Load"),

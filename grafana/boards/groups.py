@@ -18,6 +18,9 @@ from grafana.queries import (
 G = f'{N},group=~"$group",topic=~"$topic"'
 MEMBERS = f'max by (group) (pegel_group_members{{{N},group=~"$group"}})'
 _WRITTEN = f'pegel_topic_received_records_total{{{C},topic=~"$topic",{USER_TOPICS}}}'
+_REBALANCES = (
+    f'max by (group) (rate(pegel_group_rebalances_by_group_total{{{N},group=~"$group"}}{RATE}))'
+)
 EACH = "{{group}} {{topic}}"
 
 
@@ -122,6 +125,15 @@ GROUPS = Dashboard(
             width=12,
         ),
         Panel(
+            "Share of the retention that is unread",
+            (q(_by_group("pegel_group_retention_used_ratio"), EACH, "nothing is unread"),),
+            "percentunit",
+            "close to 0. From 100 % on, records are deleted before the group has read them.",
+            "runbook: PegelGroupNearRetention.",
+            limits=((0.5, "orange"), (1, "red")),
+            width=12,
+        ),
+        Panel(
             "Records that were deleted unread",
             (q(_by_group("pegel_group_lost_records"), "records", "no group has lost records"),),
             "short",
@@ -129,8 +141,7 @@ GROUPS = Dashboard(
             "runbook: PegelGroupLostRecords.",
             kind="table",
             columns=("group", "topic"),
-            width=24,
-            height=5,
+            width=12,
         ),
         Row("Coordinators"),
         Panel(
@@ -160,6 +171,14 @@ GROUPS = Dashboard(
             "Stable, and Empty for groups that you have stopped.",
             "PreparingRebalance or Reconciling for long: a member is busy, and neither rejoins nor "
             "gives partitions up.",
+        ),
+        Panel(
+            "Groups that rebalance most",
+            (q(f"topk(10, {_REBALANCES} > 0)", "{{group}}", "no group rebalances"),),
+            PER_SECOND,
+            "empty, except while consumers start or stop.",
+            "`pegel explain --group GROUP` says why; runbook: PegelRebalanceStorm.",
+            width=24,
         ),
         Row("Share groups", collapsed=True),
         Panel(

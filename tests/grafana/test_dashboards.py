@@ -98,6 +98,7 @@ def _units(expr: str) -> set[str]:
         ("_seconds", "s"),
         ("_bytes", "bytes"),
         ("_imbalance", "percentunit"),
+        ("_ratio", "percentunit"),
         ("_rate", "reqps"),
     ):
         if part in name:

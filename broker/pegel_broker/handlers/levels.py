@@ -2,23 +2,36 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from itertools import groupby
 from operator import attrgetter
 
-from pegel.protocol.messages.describe_levels import DescribeLevelsRequest, DescribeLevelsResponse
+from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.describe_levels import (
+    POSITIONS_MAX,
+    DescribeLevelsRequest,
+    DescribeLevelsResponse,
+    LogPosition,
+)
 from pegel.runtime.steps import Steps
 from pegel_broker.handlers.registry import handles
-from pegel_broker.handlers.request import Request
+from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.turns import stepwise
+from pegel_broker.replication.manager import ReplicaManager
+from pegel_broker.replication.partition.log_bytes import measure_log
 from pegel_broker.replication.partition.partition import Leader
 from pegel_broker.replication.partition.replica import LocalReplica
 
 
 @handles(DescribeLevelsRequest)
 @stepwise
-def describe_levels(request: Request[DescribeLevelsRequest]) -> Steps[DescribeLevelsResponse]:
+def describe_levels(request: Request[DescribeLevelsRequest]) -> Steps[Answer]:
     found = DescribeLevelsResponse()
     replicas = request.broker.replicas
+    if positions := request.message.positions:
+        if len(positions) > POSITIONS_MAX:
+            return DescribeLevelsResponse(error_code=ErrorCode.INVALID_REQUEST)
+        return _sizes(replicas, positions)
     for topic, of_topic in groupby(replicas.unsorted(), attrgetter("core.topic")):
         before = len(found.partitions)
         for replica in of_topic:
@@ -28,6 +41,20 @@ def describe_levels(request: Request[DescribeLevelsRequest]) -> Steps[DescribeLe
         if led := len(found.partitions) - before:
             found.topics.append(topic)
             found.partition_counts.append(led)
+    return found
+
+
+async def _sizes(
+    replicas: ReplicaManager, positions: Sequence[LogPosition]
+) -> DescribeLevelsResponse:
+    found = DescribeLevelsResponse()
+    for at in positions:
+        total, unread = await measure_log(replicas.replica(at.topic, at.partition), at.offset) or (
+            -1,
+            -1,
+        )
+        found.log_bytes.append(total)
+        found.unread_bytes.append(unread)
     return found
 
 

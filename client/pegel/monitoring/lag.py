@@ -11,7 +11,7 @@ The brokers' metrics, the exporter, the command line and the live page all follo
 
 The time comes from two sources. While a partition is being watched, each collection notes its log
 end offset with the current time; for an offset between two of them, the time is interpolated.
-Older records have the timestamp of their batch.
+Older records have their own timestamp.
 
 A timestamp tells a record's age, but not for how long it has waited: a backfill writes old
 timestamps. Alerts and diagnoses go by the wait. If nobody saw a record arrive, alerts get a lower
@@ -50,6 +50,13 @@ class Watermarks(NamedTuple):
 
     start: int
     end: int
+
+
+class LogBytes(NamedTuple):
+    """The size of a partition's log, and of its batches from some offset on."""
+
+    total: int
+    unread: int
 
 
 class Unread(NamedTuple):

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import random
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
@@ -16,9 +16,15 @@ from pegel.cluster.list_offsets import ask_leader
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.cluster.request_splitting import in_portions
 from pegel.errors import PegelError, RequestTimeoutError, broker_error, left_out
-from pegel.monitoring.lag import RecordAt
+from pegel.monitoring.lag import LogBytes, RecordAt
 from pegel.monitoring.next_record import Batches, NextRecord, find_next_record
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.describe_levels import (
+    POSITIONS_MAX,
+    DescribeLevelsRequest,
+    DescribeLevelsResponse,
+    LogPosition,
+)
 from pegel.protocol.messages.fetch import (
     FetchPartition,
     FetchRequest,
@@ -106,6 +112,40 @@ class LeaderQuestions:
             # Report one of each kind: a new leader may return an error for a thousand partitions.
             for error in {error.code: error for error in failed.values()}.values():
                 self._on_error(error)
+        return found
+
+    async def log_bytes(
+        self, positions: Iterable[RecordAt], leaders: Mapping[TopicPartition, Leader]
+    ) -> dict[RecordAt, LogBytes]:
+        """The size of each position's log, and of the part from there on. Only Pegel tells this."""
+        by_broker: dict[Endpoint, list[RecordAt]] = {}
+        for position in positions:
+            by_broker.setdefault(leaders[position.partition].broker, []).append(position)
+        answers = await asyncio.gather(*(self._log_bytes_at(*each) for each in by_broker.items()))
+        return {position: size for answer in answers for position, size in answer.items()}
+
+    async def _log_bytes_at(
+        self, broker: Endpoint, positions: Sequence[RecordAt]
+    ) -> dict[RecordAt, LogBytes]:
+        found: dict[RecordAt, LogBytes] = {}
+        for portion in in_portions(positions, POSITIONS_MAX):
+            request = DescribeLevelsRequest(
+                positions=[
+                    LogPosition(topic=tp.topic, partition=tp.partition, offset=offset)
+                    for tp, offset in portion
+                ]
+            )
+            try:
+                told = await self._pool.ask(
+                    broker, request, DescribeLevelsResponse, timeout=self._timeout
+                )
+            except PegelError as error:
+                self._on_error(error)
+                break
+            if not told.log_bytes:  # a release before 0.9.0
+                break
+            sizes = zip(portion, map(LogBytes, told.log_bytes, told.unread_bytes), strict=True)
+            found |= {position: size for position, size in sizes if size.total >= 0}
         return found
 
     async def next_records(

@@ -162,6 +162,7 @@ class Truth:
             "Busiest clients: bytes out": self.loaded(
                 {"pegel-mirror": about(BYTES, 0.3)}, others=(0, 2 * BYTES)
             ),
+            "Busiest clients: connections": self.live({}, (0, 50)),
             "Bytes in, by topic": self.loaded({shop.TOPIC: about(BYTES)}, "no topics"),
             "Bytes out to consumers, by topic": self.loaded({shop.TOPIC: self.sent}, "no topics"),
             "Requests, by API": self.loaded(
@@ -208,6 +209,7 @@ class Truth:
             "New and deleted segments": self.live({"new": 0}, 0),
             "Damage found": self.nodes(0),
             "Time to open the logs at the last start": self.nodes(SECONDS),
+            "Replicas, as a share of what the broker can hold": self.nodes((0, 0.8)),
             "Connections of clients": self.nodes((1, 50)),
             "Connections opened": self.live(
                 {"client refused": 0, "client closed after invalid data": 0}, ANY
@@ -325,6 +327,8 @@ class Truth:
         return self.lag_panels() | {
             "Groups": self.tile(int(self.is_loaded), "blue"),
             "Largest lag of one partition": self.loaded({BILLING: self.partition_lag}),
+            "Share of the retention that is unread": self.live({}, (0, 0.01)),
+            "Groups that rebalance most": self.live({}, POSITIVE),
             "Records that were deleted unread": NOTHING,
             "Offset commits": self.live({"partitions": POSITIVE if is_reading else 0}),
             "Rebalances": self.zeros("rebalances", "members lost"),

@@ -370,7 +370,7 @@ group_retention_used = BROKER.gauge(
     "group_retention_used_ratio",
     "How much of `retention.ms` or `retention.bytes` a group's unread records take, in the worst "
     "partition; from 1 on they may be deleted. Absent if nothing is unread, or if the topic is "
-    "only compacted. The size is estimated, and only where the coordinator has a replica.",
+    "only compacted.",
     "group",
     "topic",
 )

@@ -22,7 +22,15 @@ from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.config import ClientOptions
 from pegel.errors import PegelError
-from pegel.monitoring.lag import LagClock, RecordAt, Unread, Watermarks, behind_start, known_part
+from pegel.monitoring.lag import (
+    LagClock,
+    LogBytes,
+    RecordAt,
+    Unread,
+    Watermarks,
+    behind_start,
+    known_part,
+)
 from pegel.monitoring.leaders import Leader, LeaderQuestions
 from pegel.monitoring.next_record import Batches, NextRecord, find_next_record
 from pegel.monitoring.speed import Speeds
@@ -44,6 +52,7 @@ from pegel_broker.monitoring.metrics.group_positions import (
 from pegel_broker.monitoring.metrics.group_retention import Retention, retention_of
 from pegel_broker.quota.exempt import watcher_id
 from pegel_broker.replication.manager import ReplicaManager
+from pegel_broker.replication.partition.log_bytes import measure_log
 from pegel_broker.replication.partition.partition import Follower
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.security.sasl.sasl import BrokerCredentials
@@ -55,6 +64,7 @@ INTERVAL = 5.0
 # In seconds, as measured: for one committed offset here, and for one partition requested elsewhere.
 MAX_SHARE = 0.01
 _OFFSET_COST, _QUESTION_COST = 10e-6, 50e-6
+_SIZE_COST = 100e-6  # an estimate, for finding an offset in a file
 # Groups and topics that are included; the others are counted in ``dropped``.
 MAX_SERIES = 1_000
 # Records per pass whose timestamps are requested from other brokers. This is needed only for
@@ -241,7 +251,8 @@ class GroupLag:
         self.read_rates = _only(self.read_rates, others) | rates
         await self._search(lane.clock, committed, watermarks)
         by_key = {one.key: one for one in topics}
-        await self._measure(lane.clock, committed, watermarks, by_key, others)
+        sizes = await self._log_bytes(lane, committed)
+        await self._measure(lane.clock, committed, watermarks, by_key, others, sizes=sizes)
         lane.clock.keep(set(lowest), {group for group, _ in committed})
         lane.lowest = lowest
 
@@ -275,6 +286,8 @@ class GroupLag:
         watermarks: Mapping[TopicPartition, Watermarks],
         topics: Mapping[Key, GroupTopic],
         others: Sequence[GroupTopic],
+        *,
+        sizes: Mapping[RecordAt, LogBytes],
     ) -> None:
         def unread(key: Key, offsets: Mapping[int, int]) -> dict[int, Unread]:
             return {
@@ -290,13 +303,14 @@ class GroupLag:
             found = unread(key, partitions)
             complete = len(found) == len(partitions)
             retention = retention_of(self._replicas.image, key[1], self._static)
+            logs = {at.partition.partition: sizes.get(at) for at in _positions(key, partitions)}
             certain = self._note_losses(
-                clock, topics[key], partitions, watermarks, found, retention=retention
+                clock, topics[key], partitions, watermarks, found, retention=retention, logs=logs
             )
             if records := sum(one.records for one in self._losses.of(key).values()):
                 lost[key] = records
-            behind = {n: one for n, one in found.items() if one.records and n in certain}
-            if used := self._retention_used(key[1], retention, behind, watermarks):
+            shares = (retention.used(found[n], logs[n], self._now()) for n in certain)
+            if used := max(shares, default=0.0):
                 retention_used[key] = used
             if lag := _sum_up(found.values(), complete=complete):
                 if complete:  # otherwise, missing partitions would look like progress
@@ -323,6 +337,7 @@ class GroupLag:
         found: Mapping[int, Unread],
         *,
         retention: Retention,
+        logs: Mapping[int, LogBytes | None],
     ) -> dict[int, Unread]:
         """Return what is unread after each commit, with the time since which it has waited."""
         key, in_order = one.key, one.source is None
@@ -336,28 +351,35 @@ class GroupLag:
             if offset != NO_COMMIT:
                 # A group of an add-on has the position 0 until it begins.
                 losses = self._losses.watch(key, number, offset if in_order else start, start)
-                kept_for = retention.kept_for(self._replicas.replica(*tp))
-                losses.note(offset, start, unread, now, kept_for)
+                losses.note(offset, start, unread, now, retention.kept_for(logs[number]))
                 losses.wait = losses.wait or Wait(offset, one.reached_at(number, offset) or now)
                 since = losses.wait.note(offset, start, unread, clock.ends(tp), now)
                 waiting[number] = unread._replace(written_at=since)
         return waiting
 
-    def _retention_used(
-        self,
-        topic: str,
-        retention: Retention,
-        unread: Mapping[int, Unread],
-        logs: Mapping[TopicPartition, Watermarks],
-    ) -> float:
-        """Return the highest ``Retention.used``. Only a local replica tells a log's size."""
-        most = 0.0
-        for number, records in unread.items():
-            replica = self._replicas.replica(topic, number)
-            size = replica.log.size_bytes if replica is not None and replica.in_sync else 0
-            log = logs[TopicPartition(topic, number)]
-            most = max(most, retention.used(records, log, size, self._now()))
-        return most
+    async def _log_bytes(
+        self, lane: _Lane, committed: Mapping[Key, Mapping[int, int]]
+    ) -> dict[RecordAt, LogBytes]:
+        """Measure the logs at the committed offsets, in the topics with ``retention.bytes``."""
+        positions: set[RecordAt] = set()
+        for key, offsets in committed.items():
+            retention = retention_of(self._replicas.image, key[1], self._static)
+            if retention.size_bytes is not None:
+                positions.update(at for at in _positions(key, offsets) if at.offset != NO_COMMIT)
+            await self._give_way(len(offsets))
+        lane.cost += _SIZE_COST * len(positions)
+        found: dict[RecordAt, LogBytes] = {}
+        elsewhere: dict[TopicPartition, Leader] = {}
+        for at in sorted(positions):
+            if here := await measure_log(self._replicas.replica(*at.partition), at.offset):
+                found[at] = here
+            elif (leader := self._leader(at.partition)) is not None:
+                elsewhere[at.partition] = leader
+            await self._give_way(1)
+        if elsewhere:
+            missing = sorted(at for at in positions - found.keys() if at.partition in elsewhere)
+            found |= await self._leaders().log_bytes(missing, elsewhere)
+        return found
 
     # -- log start offsets and high watermarks
 

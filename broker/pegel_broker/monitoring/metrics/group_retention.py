@@ -6,8 +6,7 @@ import math
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
-from pegel.monitoring.lag import Unread, Watermarks
-from pegel_broker.replication.partition.replica import LocalReplica
+from pegel.monitoring.lag import LogBytes, Unread
 from pegel_controller.config import topic_value
 from pegel_controller.metadata import MetadataImage
 
@@ -25,7 +24,7 @@ class Retention(NamedTuple):
     size_bytes: int | None
     deletes: bool
 
-    def kept_for(self, replica: LocalReplica | None) -> float:
+    def kept_for(self, log: LogBytes | None) -> float:
         """Return the age in seconds at which retention may delete a partition's records.
 
         The limit for the size leaves a log about that large. So a much smaller log was trimmed by
@@ -33,22 +32,21 @@ class Retention(NamedTuple):
         """
         if self.size_bytes is None:
             return self.seconds
-        if replica is not None and replica.in_sync and replica.log.size_bytes < self.size_bytes / 2:
+        if log is not None and log.total < self.size_bytes / 2:
             return self.seconds
         return min(self.seconds, _BEHIND_SECONDS)
 
-    def used(self, unread: Unread, log: Watermarks, log_bytes: int, now: float) -> float:
+    def used(self, unread: Unread, log: LogBytes | None, now: float) -> float:
         """Return how much of the nearer limit the unread records take; at 1 they may be deleted.
 
-        Their size is estimated from their share of the log's records.
+        ``log`` is None if its size is unknown; then only their age counts.
         """
         if not self.deletes or not unread.records:
             return 0.0
         of_age = (unread.seconds(now) or 0.0) / max(self.seconds, 0.001)
-        if self.size_bytes is None:
+        if self.size_bytes is None or log is None:
             return of_age
-        unread_bytes = log_bytes * unread.records / max(log.end - log.start, unread.records)
-        return max(of_age, unread_bytes / max(self.size_bytes, 1))
+        return max(of_age, log.unread / max(self.size_bytes, 1))
 
 
 def retention_of(image: MetadataImage, topic: str, static: Mapping[str, str]) -> Retention:

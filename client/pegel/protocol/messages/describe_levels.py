@@ -6,11 +6,23 @@ this of thousands of partitions every second.
 
 from __future__ import annotations
 
-from pegel.protocol.schema import Message, array, boolean, int16, int32
+from pegel.protocol.schema import Message, Struct, array, boolean, int16, int32, int64, string
+
+# Each position of a request may cost a read from the disk.
+POSITIONS_MAX = 200
+
+
+class LogPosition(Struct):
+    topic: str = string("0+", names="topic")
+    partition: int = int32("0+")
+    offset: int = int64("0+")
 
 
 class DescribeLevelsRequest(Message):
     with_writable: bool = boolean("0+", tag=0)
+    # If there are any, the response has only the sizes of these positions. Releases before 0.9.0
+    # ignore them.
+    positions: list[LogPosition] = array(LogPosition, "0+", tag=1)
 
 
 class DescribeLevelsResponse(Message):
@@ -34,3 +46,7 @@ class DescribeLevelsResponse(Message):
     # If asked for: 1 for each partition whose leader accepts writes now. Releases before 0.3.0 send
     # nothing.
     writable: list[int] = array("int8", "0+", tag=0)
+    # For each of the request's positions: the size of its log, and of the batches from its offset
+    # on. Both are -1 if this broker cannot tell.
+    log_bytes: list[int] = array("int64", "0+", tag=1)
+    unread_bytes: list[int] = array("int64", "0+", tag=2)

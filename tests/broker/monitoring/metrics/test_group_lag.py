@@ -334,6 +334,21 @@ async def test_unread_records_use_up_the_retention(config, used) -> None:
             assert lag.retention_used == pytest.approx(expected)
 
 
+async def test_the_unread_bytes_are_exact_on_every_broker_for_records_of_uneven_size() -> None:
+    async with Replicas(3) as replicas:
+        _create_one_on_each(replicas)
+        for value in [b"x"] * 50 + [b"x" * 10_000] * 2:
+            await replicas.produce(2, value, partition=1)
+        replicas.commit([r.ConfigRecord(RESOURCE_TOPIC, TOPIC, "retention.bytes", "40000")])
+        replicas.tell()
+        committed = {"behind": {1: 50}, "a little": {1: 51}, "done": {1: 52}}
+        for member in replicas.members.values():
+            async with _coordinator(member, committed) as lag:
+                await lag.look()
+                expected = {("behind", TOPIC): 0.5, ("a little", TOPIC): 0.25}
+                assert lag.retention_used == pytest.approx(expected, abs=0.005)
+
+
 async def test_a_group_that_has_left_without_a_commit_is_shown_for_its_rebalances() -> None:
     async with Replicas(1) as replicas:
         _create_one_on_each(replicas)
