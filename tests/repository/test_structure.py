@@ -79,6 +79,7 @@ DEPENDENCIES = {
     "jsonschema",
     "kazoo",
     "msgpack",
+    "msgspec",
     "obstore",
     "opentelemetry",
     "prometheus_client",

@@ -38,6 +38,9 @@ def binary_format_of(start: bytes) -> str | None:
 
 def without_marks(lines: list[bytes]) -> list[bytes]:
     """Remove carriage returns from the lines' ends, and the byte order marks of joined files."""
+    text = b"".join(lines)
+    if b"\r" not in text and codecs.BOM_UTF8[:1] not in text:
+        return lines
     return [line.rstrip(b"\r").removeprefix(codecs.BOM_UTF8) for line in lines]
 
 

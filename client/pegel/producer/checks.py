@@ -124,7 +124,11 @@ def record_sizes(
         pairs = zip(values, given, strict=False)
         sizes = [RECORD_OVERHEAD + len(value or b"") + len(key or b"") for value, key in pairs]
     if headers is not None:
-        sizes = [s + _headers_size(h) for s, h in zip(sizes, headers, strict=True)]
+        last, extra = None, 0
+        for index, each in enumerate(headers):
+            if each is not last or not index:  # neighbours often share their headers
+                last, extra = each, _headers_size(each)
+            sizes[index] += extra
     largest = max(sizes)
     if largest > MAX_BATCH_BYTES:
         raise _too_large(largest)

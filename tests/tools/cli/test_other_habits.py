@@ -10,13 +10,13 @@ _ADVICE = {
     "groups list --topic a,b": "each topic separately",
     "consume a,b -e": "each topic separately",
     "topics alter ^a -p 2": "not a pattern",
-    "consume -t a": "without an option",
+    "consume -t a -J": "Use --json",
     "produce a -X acks=1": "-F reads the settings",
     "topics create --topic c": "without an option",
     "topics grow a -p 2 --dry-run": "`pegel topics alter --dry-run` previews",
     "groups delete g --dry-run": "export-offsets",
     "groups reset-offsets g --all-topics": "Leave it out",
-    "consume a -o beginning": "--from-beginning",
+    "consume a -o s@1700000000000": "--since",
 }
 
 

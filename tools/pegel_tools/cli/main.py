@@ -38,17 +38,15 @@ _ORDER = (
     "monitor",
     "explain",
 )
-_ALIASES = {"acls": "rights"}
+_ALIASES = {"acls": "rights", "topic": "topics", "group": "groups"}
 _HINTS = {
     **dict.fromkeys(
         ("down", "stop"),
         "To stop `pegel up`, press Ctrl-C in its terminal, or send it SIGTERM. The data stays in "
         "its --data-dir (by default pegel-data) until you delete that.",
     ),
-    **dict.fromkeys(
-        ("produce -t", "produce --topic", "consume -t", "consume --topic"),
-        "Give the name of the topic without an option.",
-    ),
+    **dict.fromkeys(("produce -P", "produce -l", "consume -C", "consume -q"), "Leave it out."),
+    "consume -J": "Use --json.",
     **dict.fromkeys(
         ("produce -X", "consume -X"),
         "-F reads the settings for the connection from a file, and --help lists the other options.",
@@ -70,6 +68,8 @@ class _Commands(OpenGroup):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
+        if args[0] in {"topic", "topics"} and args[1:2] in (["produce"], ["consume"]):
+            args = args[1:]  # as in rpk
         try:
             return super().resolve_command(ctx, args)
         except click.UsageError as error:

@@ -176,9 +176,14 @@ def _join_any(
 def _encode_headers(column: Sequence[Headers]) -> list[bytes]:
     small, known = _small(), TABLE_SIZE
     found: list[bytes] = []
+    last: object = None
+    encoded = _NONE
     for headers in column:
         if not headers:
             found.append(_NONE)
+            continue
+        if headers is last:  # neighbours often share their headers
+            found.append(encoded)
             continue
         count = len(headers)
         pieces = [small[count] if count < known else VARINTS[count]]
@@ -190,7 +195,8 @@ def _encode_headers(column: Sequence[Headers]) -> list[bytes]:
                 else:
                     pieces.append(small[len(part)] if len(part) < known else VARINTS[len(part)])
                     pieces.append(part)
-        found.append(b"".join(pieces))
+        last, encoded = headers, b"".join(pieces)
+        found.append(encoded)
     return found
 
 

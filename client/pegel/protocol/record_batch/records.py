@@ -7,11 +7,14 @@ bit is the sign. A key or value is its length, or -1 for null, and then its byte
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from pegel.protocol.record_batch.batch import BatchHeader, invalid
 from pegel.protocol.record_batch.columns import RecordColumns, RecordHeaders
 from pegel.protocol.record_batch.varint import decode as read_varint
+
+# The number that a byte stands for; -1 if that is negative, or if the varint has more bytes.
+_ONE_BYTE: Final = [-1 if byte & 0x81 else byte >> 1 for byte in range(256)]
 
 
 def read_records(
@@ -32,6 +35,8 @@ def read_records(
     last_time = 0
     # Records with the same time share one object. Compiled, an ``int`` would be a new one for each.
     timestamp: Any = base_timestamp
+    last_encoded = b"\x00"
+    last_headers: RecordHeaders = ()
     at, data_end = position, len(data)
     for _ in range(count):
         length = data[at]
@@ -93,8 +98,13 @@ def read_records(
             values.append(data[start:at])
 
         if data[at]:
-            found, at = _read_headers(data, at, end)
-            headers.append(found)
+            encoded = data[at:end]
+            if encoded == last_encoded:  # neighbours often have the same headers
+                at = end
+            else:
+                last_headers, at = _read_headers(data, at, end)
+                last_encoded = encoded
+            headers.append(last_headers)
         else:
             at += 1
             headers.append(())
@@ -111,18 +121,24 @@ def _read_long(data: bytes, position: int) -> tuple[int, int]:
 
 def _read_headers(data: bytes, position: int, end: int) -> tuple[RecordHeaders, int]:
     """The headers of a record, and the position after them. Raises as ``read_records``."""
-    count, position = read_varint(data, position)
+    count, position = _ONE_BYTE[data[position]], position + 1
+    if count < 0:
+        count, position = read_varint(data, position - 1)
     if count < 0 or count * 2 > end - position:
         raise invalid(f"{count} headers do not fit in their record")
     headers: list[tuple[str, bytes | None]] = []
     for _ in range(count):
-        length, position = read_varint(data, position)
+        length, position = _ONE_BYTE[data[position]], position + 1
+        if length < 0:
+            length, position = read_varint(data, position - 1)
         if length < 0:
             raise invalid("a header without a name")
         # Brokers accept any bytes as a name, and Java's consumer also replaces invalid ones.
         name = _text(data[position : position + length])
         position += length
-        length, position = read_varint(data, position)
+        length, position = _ONE_BYTE[data[position]], position + 1
+        if length < 0:
+            length, position = read_varint(data, position - 1)
         value = None
         if length >= 0:
             value = data[position : position + length]

@@ -107,7 +107,7 @@ async def test_a_command_that_stood_still_waits_for_what_arrived_meanwhile(
     job: Any = SimpleNamespace(
         oldest_unacknowledged=oldest, is_throttled=lambda: False, obstacle=lambda: "it is slow"
     )
-    await importing._watch(job, writing, 5.0)
+    await importing._watch(job, writing, 5.0, print)
     assert next(looks) == 4
 
 

@@ -31,6 +31,8 @@ class CopiedLines:
 
 def _any_has_both(lines: list[bytes], field: str) -> bool:
     decoded, encoded = f'"{field}"'.encode(), f'"{field}_base64"'.encode()
+    if encoded not in b"".join(lines):
+        return False
     for line in lines:
         if encoded in line and decoded in line:  # parsing every line again would be slow
             try:

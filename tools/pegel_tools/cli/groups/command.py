@@ -19,6 +19,7 @@ from pegel_tools.cli.shared.configs import ConfigOptions, config_options, show_c
 from pegel_tools.cli.shared.deleting import delete_each
 from pegel_tools.cli.shared.group import Group
 from pegel_tools.cli.shared.login import as_seen
+from pegel_tools.cli.shared.near_names import note_near_name
 from pegel_tools.cli.shared.options import cluster_options, connect, fail, json_option
 from pegel_tools.cli.shared.output import echo, highlight, print_json, print_table, warn_unchecked
 from pegel_tools.cli.shared.times import show_seconds
@@ -136,6 +137,8 @@ async def list_groups(
     async with connect(bootstrap, timeout) as client:
         survey = GroupSurvey(client._cluster, client.admin._group_kinds, timeout, gaps)
         rows = [_summary(group, topics) for group in await survey.groups(states)]
+        if topics and not any(row["topics"] for row in rows):
+            await note_near_name(client, "topic", topics[0])
     warn_unchecked(gaps)
     rows = [row for row in rows if row["topics"] or not topics]
     if as_json:
@@ -247,7 +250,7 @@ async def delete(names: tuple[str, ...], bootstrap: str, timeout: float, as_json
     """
     async with connect(bootstrap, timeout) as client:
         delete_one = partial(client.admin.delete_group, timeout=timeout)
-        await delete_each("group", names, delete_one, as_json=as_json)
+        await delete_each("group", names, delete_one, as_json=as_json, client=client)
 
 
 @groups.command("reset-offsets")

@@ -10,6 +10,7 @@ import click
 
 from pegel.runtime.plurals import counted, no_partition
 from pegel_tools.cli.groups.saved_offsets import check_partitions
+from pegel_tools.cli.shared.near_names import near_name
 from pegel_tools.cli.shared.options import fail
 from pegel_tools.cli.shared.output import echo, print_json, print_table
 
@@ -49,13 +50,10 @@ async def choose_partitions(
 
 async def refuse_mistyped(client: AsyncClient, name: str, timeout: float) -> None:
     """End the command if the group does not exist, but one with nearly the same name does."""
-    from difflib import get_close_matches
-
     names = [group.group for group in await client.admin.list_groups(timeout=timeout)]
-    by_lower_case = {other.lower(): other for other in names}
-    if name not in names and (near := get_close_matches(name.lower(), by_lower_case, 1, 0.8)):
+    if near := near_name(name, names):
         fail(
-            f"there is no group {name!r}; did you mean {by_lower_case[near[0]]!r}? To create "
+            f"there is no group {name!r}; did you mean {near!r}? To create "
             f"{name!r} with these offsets, add --new-group"
         )
 

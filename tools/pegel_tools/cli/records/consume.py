@@ -3,26 +3,29 @@
 from __future__ import annotations
 
 import asyncio
-import json
 import math
 import shlex
+import sys
 import time
-from base64 import b64encode
+from bisect import bisect_left
 from collections.abc import Awaitable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Protocol
 
 import click
 
 from pegel.runtime.plurals import counted
 from pegel.runtime.timeouts import time_limit
-from pegel.runtime.untrusted_text import visible_json
 from pegel_tools.addons.schemas.decoding import add_decoder_option
 from pegel_tools.cli.records.consume_limits import Limits, written_ends
+from pegel_tools.cli.records.csv_output import csv_heading
+from pegel_tools.cli.records.garbage import collect_less_often
 from pegel_tools.cli.records.last_records import find_last_records
 from pegel_tools.cli.records.piped_records import LOOK_EVERY, PipedRecords
+from pegel_tools.cli.records.printing import DecodedColumns, Style, find_key, format_batch, select
 from pegel_tools.cli.records.record_format import RecordFormat
+from pegel_tools.cli.shared.near_names import note_near_name
 from pegel_tools.cli.shared.options import (
     arguments_checked,
     cluster_options,
@@ -30,14 +33,17 @@ from pegel_tools.cli.shared.options import (
     fail,
     run,
 )
-from pegel_tools.cli.shared.output import echo, put_bytes
+from pegel_tools.cli.shared.output import echo
 from pegel_tools.cli.shared.topic_patterns import expand_patterns
 from pegel_tools.cli.shared.value_types import SECONDS, Typed
 from pegel_tools.cli.shared.vocabulary import (
+    aliased_option,
     explains_patterns,
     is_pattern,
     partition_option,
     refuse_lists,
+    side_option,
+    side_value,
     time_option,
 )
 
@@ -59,13 +65,10 @@ _SILENCE = 3.0
 _LOOK_AGAIN_MAX = 2.0
 # Partitions listed in one line; the rest are only counted.
 _NAMED_MAX = 5
-
-
-class DecodedColumns(NamedTuple):
-    """Keys and values of a batch decoded to JSON; None where they stay as they are."""
-
-    keys: Sequence[str | None]
-    values: Sequence[str | None]
+_OFFSET_WORDS = {
+    **dict.fromkeys(("beginning", "start", "oldest", "earliest"), "beginning"),
+    **dict.fromkeys(("end", "newest", "latest"), "end"),
+}
 
 
 class Decoder(Protocol):
@@ -73,37 +76,51 @@ class Decoder(Protocol):
         """The ``DecodedColumns`` of the first ``count`` records."""
 
 
-def _parse_offset(text: str) -> int:
-    """kcat and rpk also take words and times here, for which this command has options."""
+def _parse_offset(text: str) -> int | str:
+    """Return a number, or "beginning" or "end" for one of kcat's and rpk's words."""
     try:
-        return int(text)
+        return _OFFSET_WORDS.get(text.lower()) or int(text)
     except ValueError:
         raise ValueError(
-            f"{text!r:.80} is not a whole number; see also --from-beginning, --since, --until and "
-            "--exit-at-end"
+            f"{text!r:.80} is not a whole number, `beginning` or `end`; see also --since, --until, "
+            "--exit-at-end and --group"
         ) from None
 
 
+def _topics(context: click.Context, argument: click.Parameter, given: tuple[str, ...]) -> object:
+    if topics := tuple(dict.fromkeys((*side_value(context, "named_topics"), *given))):
+        return topics
+    if context.resilient_parsing:
+        return ()
+    raise click.MissingParameter(ctx=context, param=argument)
+
+
 @click.command()
-@click.argument("topics", nargs=-1, required=True)
+@click.argument("topics", nargs=-1, metavar="TOPICS...", callback=_topics)
+@side_option("-t", "--topic", "named_topics", multiple=True, hidden=True)
 @cluster_options
 @partition_option("Read only this partition; may be repeated. [default: all]", multiple=True)
-@click.option(
-    "-g", "--group", help="Consume as a member of this group, from its committed offsets."
+@aliased_option(
+    "-g",
+    "--group",
+    also=["-G"],
+    help="Consume as a member of this group, from its committed offsets.",
 )
+@click.option("--key", metavar="KEY", help="Print only the records with exactly this key.")
 @click.option(
     "--from-beginning",
     is_flag=True,
     help="Start at the oldest record. That is the default with --group (where the group has no "
-    "offset), --exit-at-end and --until.",
+    "offset), --key, --exit-at-end and --until.",
 )
 @click.option(
     "-o",
     "--offset",
-    type=Typed("integer", _parse_offset),
+    "start",
+    type=Typed("offset", _parse_offset),
     metavar="N",
     help="Start at this offset in each partition; -5 starts with the last five records in each "
-    "partition.",
+    "partition. Also `beginning` and `end`.",
 )
 @time_option("--since", text="Start at this time.", past=False)
 @time_option(
@@ -111,7 +128,9 @@ def _parse_offset(text: str) -> int:
     text="Stop each partition before its first record of this time or later.",
     past=False,
 )
-@click.option("-n", "--max-records", type=click.IntRange(min=1), help="Stop after this many.")
+@aliased_option(
+    "-n", "--max-records", also=["-c"], type=click.IntRange(min=1), help="Stop after this many."
+)
 @click.option("-e", "--exit-at-end", is_flag=True, help="Stop at the current end of the topic.")
 @click.option(
     "--idle-timeout",
@@ -128,13 +147,21 @@ def _parse_offset(text: str) -> int:
 @click.option("--with-keys", is_flag=True, help="Print the key and a tab before each value.")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document per record.")
 @click.option(
+    "--csv",
+    "as_csv",
+    is_flag=True,
+    help="Print a table for a spreadsheet. An apostrophe precedes text that it would take for a "
+    "formula, or for a number with other digits.",
+)
+@click.option(
     "-f",
     "--format",
     "layout",
     type=Typed("format", RecordFormat),
     help="Print exactly this for each record, as kcat does: %s value, %k key, %t topic, "
-    "%p partition, %o offset, %T timestamp, %h headers, %S and %K length of value and key (-1: "
-    r"null), %R length of value as four bytes, \n line end, \t tab.",
+    "%p partition, %o offset, %T timestamp in milliseconds, %d date and time, %h headers, %S and "
+    r"%K length of value and key (-1: null), %R length of value as four bytes, \n line end, "
+    r"\t tab.",
 )
 @explains_patterns
 def consume(
@@ -143,14 +170,16 @@ def consume(
     timeout: float,
     partition: tuple[int, ...],
     group: str | None,
+    key: str | None,
     from_beginning: bool,
-    offset: int | None,
+    start: int | str | None,
     since: int | None,
     max_records: int | None,
     exit_at_end: bool,
     committed: bool,
     with_keys: bool,
     as_json: bool,
+    as_csv: bool,
     until: int | None,
     idle_timeout: float | None,
     rack: str,
@@ -159,8 +188,9 @@ def consume(
 ) -> None:
     """Print the records of TOPICS as lines, until Ctrl-C or SIGTERM.
 
-    By default, only new records are printed. A new group, and a command that stops at the end,
-    start at the oldest record. A pattern also reads the topics that are created later.
+    By default, only new records are printed. A new group, --key, and a command that stops at the
+    end start at the oldest record. A pattern also reads the topics that are created later. On a
+    terminal, control characters in records are printed as escapes.
 
     \b
     pegel consume orders
@@ -168,19 +198,31 @@ def consume(
     pegel consume orders --partition 0 --offset 1000 --max-records 10 --json
     pegel consume orders --since 10m --with-keys
     pegel consume orders --group billing
+    pegel consume orders --key alice --exit-at-end --csv > alice.csv
     pegel consume orders refunds --since 2h --until 1h -f '%t %k: %s\\n'
     pegel consume orders --from-beginning -n 100 --idle-timeout 5s
     pegel consume photos -p 0 --offset 7 -n 1 -f %s > cat.jpg
     pegel consume '^orders-(eu|us)' --json
     """
     refuse_lists(topics)
-    _check_start(group, from_beginning, offset, since, until)
+    from_beginning = from_beginning or start == "beginning"
+    offset, from_end = start if isinstance(start, int) else None, start == "end"
+    if sum([from_beginning, from_end, offset is not None, since is not None]) > 1:
+        raise click.UsageError("give only one of --from-beginning, --offset and --since")
+    _check_start(group, offset, since, until)
     if partition and any(map(is_pattern, topics)):
         raise click.UsageError("--partition needs the name of one topic, not a pattern")
-    if layout is not None and (as_json or with_keys):
-        raise click.UsageError("--format says what to print: leave out --json and --with-keys")
-    style: Style = layout or ("json" if as_json else "keys" if with_keys else "values")
-    from_beginning = from_beginning or group is not None or exit_at_end or until is not None
+    if layout is not None and (as_json or as_csv or with_keys):
+        raise click.UsageError(
+            "--format says what to print: leave out --json, --csv and --with-keys"
+        )
+    if as_json and as_csv:
+        raise click.UsageError("give only one of --json and --csv")
+    style: Style = layout or (
+        "json" if as_json else "csv" if as_csv else "keys" if with_keys else "values"
+    )
+    if not from_end and (exit_at_end or (group, key, until) != (None, None, None)):
+        from_beginning = True
     look_again = None
     if any(map(is_pattern, topics)):
         look_again = min(_LOOK_AGAIN_MAX, max(_END_POLL, (idle_timeout or math.inf) / 4))
@@ -188,8 +230,13 @@ def consume(
         records=max_records, at_end=exit_at_end, until=until, idle=idle_timeout, timeout=timeout
     )
 
+    if group is not None and key is not None:
+        echo(f"pegel: group {group!r} also moves past the records with other keys", err=True)
+
     async def work() -> None:
         async with connect(bootstrap, timeout, metadata_max_age=look_again) as client:
+            if group is not None:
+                await note_near_name(client, "group", group)
             with arguments_checked():
                 consumer = client.consumer(
                     *(() if partition else topics),
@@ -205,6 +252,9 @@ def consume(
                 if exit_at_end or until is not None:
                     await expand_patterns(client, topics, timeout)
                 await _seek(consumer, offset, since)
+                if as_csv:
+                    sys.stdout.buffer.write(csv_heading(is_terminal=sys.stdout.isatty()))
+                    sys.stdout.buffer.flush()
                 output = PipedRecords(has_group=consumer.has_group)
                 client._cluster.outbox.add(output)
                 printing = _print(
@@ -215,33 +265,28 @@ def consume(
                     limits,
                     decoder=decoder,
                     since=since,
+                    key=key,
                 )
                 await _commit_after(printing, consumer, output)
 
+    collect_less_often()
     # Ctrl-C is the normal way to end this command.
     run(work(), interrupt_code=0)
+    if key is not None and not limits.taken:
+        echo(f"pegel: no record with the key {key!r} was found", err=True)
     is_short = idle_timeout is not None and max_records is not None and limits.left > 0
     if is_short and not from_beginning and offset is None and since is None:
         echo("pegel: reading started at the end; --from-beginning prints all records", err=True)
     if is_short and max_records is not None:
-        fail(f"only {max_records - limits.left} of {counted(max_records, 'record')} came")
+        fail(f"only {limits.taken} of {counted(max_records, 'record')} came")
 
 
 add_decoder_option(consume)
 
-Style = Literal["json", "keys", "values"] | RecordFormat
-
 
 def _check_start(
-    group: str | None,
-    from_beginning: bool,
-    offset: int | None,
-    since: int | None,
-    until: int | None,
+    group: str | None, offset: int | None, since: int | None, until: int | None
 ) -> None:
-    starts = [from_beginning, offset is not None, since is not None]
-    if sum(starts) > 1:
-        raise click.UsageError("give only one of --from-beginning, --offset and --since")
     if group is not None and (offset is not None or since is not None):
         raise click.UsageError(
             "a group continues at its committed offsets; `pegel groups reset-offsets` changes them"
@@ -413,9 +458,11 @@ async def _print(
     limits: Limits,
     decoder: Decoder | None,
     since: int | None,
+    key: str | None,
 ) -> bool:
     """Print records; return whether there were as many as --max-records asks for."""
     begun: set[TopicPartition] = set()
+    is_terminal = sys.stdout.isatty()
     if limits.ends_by_itself:
         await silence.wait_for_group(consumer)
     while not await limits.are_reached(consumer):
@@ -435,16 +482,23 @@ async def _print(
                 if first is not None:
                     consumer.seek(tp, batch.offsets[first])
                 continue
-        count = limits.take(consumer, tp, batch)
-        if count:
+        said = None
+        if decoder is not None:
+            # Only a search for a key looks at more records than are left to print.
+            batch_part = batch if key is not None else batch.part(0, limits.left)
             try:
-                said = None if decoder is None else DecodedColumns(*await decoder(batch, count))
+                said = DecodedColumns(*await decoder(batch_part, len(batch_part)))
             except asyncio.CancelledError:
                 consumer.seek(tp, batch.offsets[0])
                 raise
-            output.write(
-                tp, batch.offsets[:count], partial(format_batch, batch, style=style, said=said)
-            )
+        found = None if key is None else find_key(batch, key, said)
+        count = limits.take(consumer, tp, batch, found)
+        shown = batch.part(0, count) if count < len(batch) else batch
+        if found is not None:
+            shown, said = select(batch, said, found[: bisect_left(found, count)])
+        if len(shown):
+            lines = partial(format_batch, shown, style=style, said=said, is_terminal=is_terminal)
+            output.write(tp, shown.offsets, lines)
         if count < len(batch):  # so that a group resumes there
             consumer.seek(tp, batch.offsets[count])
     if limits.left:
@@ -536,62 +590,3 @@ def batch_partition(batch: ConsumerBatch) -> TopicPartition:
     from pegel.types import TopicPartition
 
     return TopicPartition(batch.topic, batch.partition)
-
-
-def format_batch(
-    batch: ConsumerBatch, count: int, style: Style, said: DecodedColumns | None = None
-) -> bytes:
-    """The first ``count`` records as lines, with decoded data (``said``) instead of bytes."""
-    if style == "json":
-        text = "".join(_json_lines(batch, count, said))
-        return (text if text.isascii() else visible_json(text)).encode()
-    values: Sequence[bytes | None] = batch.values[:count]
-    keys: Sequence[bytes | None] = () if style == "values" else batch.keys[:count]
-    if said is not None:
-        keys, values = (
-            _instead(batch.keys[:count], said.keys[:count]),
-            _instead(values, said.values[:count]),
-        )
-    if isinstance(style, RecordFormat):
-        return style.apply(batch, keys, values)
-    plain = [b"" if v is None else v for v in values]
-    if style == "keys":
-        plain = [(k or b"") + b"\t" + v for k, v in zip(keys, plain, strict=True)]
-    plain.append(b"")
-    return b"\n".join(plain)
-
-
-def _instead(column: Sequence[bytes | None], said: Sequence[str | None]) -> list[bytes | None]:
-    return [
-        data if text is None else text.encode() for data, text in zip(column, said, strict=True)
-    ]
-
-
-def _json_lines(batch: ConsumerBatch, count: int, said: DecodedColumns | None) -> list[str]:
-    lines: list[str] = []
-    for i in range(count):
-        document: dict[str, object] = {
-            "topic": batch.topic,
-            "partition": batch.partition,
-            "offset": batch.offsets[i],
-            "timestamp": batch.timestamps[i],
-        }
-        key, value = (None, None) if said is None else (said.keys[i], said.values[i])
-        for name, data, text in (("key", batch.keys[i], key), ("value", batch.values[i], value)):
-            if text is None:
-                put_bytes(document, name, data)
-            else:
-                document[name] = json.loads(text)
-                # `pegel produce --json-lines` prefers these, so that a copy has the same bytes.
-                document[f"{name}_base64"] = b64encode(data or b"").decode()
-        headers = batch.headers[i]
-        if headers:
-            document["headers"] = [_header(name, value) for name, value in headers]
-        lines.append(json.dumps(document, ensure_ascii=False) + "\n")
-    return lines
-
-
-def _header(name: str, value: bytes | None) -> dict[str, object]:
-    header: dict[str, object] = {"name": name}
-    put_bytes(header, "value", value)
-    return header

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from bisect import bisect_left
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -34,6 +35,7 @@ class Limits:
         timeout: float,
     ) -> None:
         self.left = _NO_END if records is None else records
+        self.taken = 0
         self.ends_by_itself = at_end or until is not None or idle is not None
         self._at_end, self._until, self._idle, self._timeout = at_end, until, idle, timeout
         self._ends: dict[TopicPartition, int] = {}
@@ -41,11 +43,25 @@ class Limits:
         self._idle_since: float | None = None
         self._held_since: dict[tuple[TopicPartition, int], float] = {}
 
-    def take(self, consumer: Consumer, tp: TopicPartition, batch: ConsumerBatch) -> int:
-        """Return how many of the batch's first records are wanted."""
+    def take(
+        self,
+        consumer: Consumer,
+        tp: TopicPartition,
+        batch: ConsumerBatch,
+        printed: Sequence[int] | None = None,
+    ) -> int:
+        """Return how many of the batch's first records are wanted.
+
+        Args:
+            printed: the indexes of the records that count towards the number; by default, all.
+        """
         self._idle_since = None
+        count = len(batch.offsets)
+        printed = range(count) if printed is None else printed
+        if len(printed) >= self.left > 0:
+            count = printed[self.left - 1] + 1
         # Records written after the end offsets were determined are not wanted.
-        count = min(self.left, bisect_left(batch.offsets, self._ends.get(tp, _NO_END)))
+        count = min(count, bisect_left(batch.offsets, self._ends.get(tp, _NO_END)))
         if self._until is not None:
             times = batch.timestamps
             late = next((i for i in range(count) if times[i] >= self._until), None)
@@ -53,7 +69,9 @@ class Limits:
                 count = late
                 self._finished.add(tp)
                 consumer.pause(tp)
-        self.left -= count
+        taken = bisect_left(printed, count)
+        self.left -= taken
+        self.taken += taken
         return count
 
     async def are_reached(self, consumer: Consumer) -> bool:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -14,10 +13,11 @@ from pegel.errors import BrokerError, DeliveryTimeoutError, PegelError, RecordTo
 from pegel.producer.batch import failed_parts
 from pegel.producer.checks import unchanged_timestamps
 from pegel.producer.lines import Columns, Split, WrongLineError
+from pegel.producer.partitioner import grouped
 from pegel.runtime.plurals import counted, joined, span
 from pegel_tools.cli.records.input_lines import InputLines
+from pegel_tools.cli.records.portions import Portions
 from pegel_tools.cli.shared.options import arguments_checked
-from pegel_tools.cli.shared.output import echo, print_json, show_progress
 
 if TYPE_CHECKING:
     from pegel.producer.batch import ManyDelivery
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
 # Acknowledgements are checked at most this many calls late, so that a failure ends the command
 # early.
 _UNCHECKED_CALLS = 256
-_SHOW_AFTER, _SHOW_EVERY = 1.0, 0.5
 # After this many seconds without an acknowledgement, the command says what it is waiting for.
 _TELL_AFTER, _LOOK_EVERY = 2.0, 0.1
 # No more time counts between two looks: while this process stood still, as after Ctrl-Z, an
@@ -122,14 +121,14 @@ class Import:
         *,
         on_written: Callable[[OffsetRange], None] = lambda _: None,
         has_acks: bool = True,
+        portions: Portions | None = None,
     ) -> None:
+        self._portions = portions or Portions()
         self._outcome = "is written" if has_acks else "is sent (--acks 0 confirms nothing)"
         self._on_written = on_written
         self._producer, self._topic, self._partition = producer, topic, partition
         self._split = split
         self._before = first_line - 1
-        self._started = time.monotonic()
-        self._shown = 0.0
         self._unchecked: deque[_Sent] = deque()
         self._too_large = 0  # the line that a broker rejected because of its size
         # Lines after ``written`` and up to this one may have been written; 0: there are none.
@@ -148,24 +147,18 @@ class Import:
             PegelError: a line is not a valid record, or was not written.
         """
         wrong: PegelError | None = None
-        while wrong is None:
+        while wrong is None and not lines.is_stopped:
             try:
                 chunk = await lines.next()
             except PegelError as error:
                 wrong = error
                 break
             if not chunk:
-                self._is_all_sent = True
+                self._is_all_sent = not lines.is_stopped
                 break
-            wrong = await self._write_chunk(chunk, lines.count - len(chunk))
-            while self._unchecked and (
-                self._unchecked[0].delivery.done or len(self._unchecked) > _UNCHECKED_CALLS
-            ):
-                await self._check()
-            self._show_progress()
+            wrong = await self._write_chunk(chunk, lines)
         while self._unchecked:
             await self._check()
-            self._show_progress()
         if wrong is not None:
             raise wrong
         if lines.count < self._before:
@@ -174,21 +167,43 @@ class Import:
                 f"the input has only {there}, so --from-line {self._before + 1} writes nothing"
             )
 
-    async def _write_chunk(self, chunk: list[bytes], before: int) -> PegelError | None:
+    async def _write_chunk(self, chunk: list[bytes], lines: InputLines) -> PegelError | None:
         """Send the lines before the first invalid one; returns what is wrong with that one."""
-        if before < self._before:
-            chunk, before = chunk[self._before - before :], min(self._before, before + len(chunk))
+        before = lines.count - len(chunk)
+        start = max(0, self._before - before)
+        while start < len(chunk):
+            if pause := self._portions.pause(time.monotonic()):
+                await lines.pause(pause)
+            if lines.is_stopped:
+                break
+            portion = self._portions.take(chunk, start)
+            if wrong := await self._write_portion(portion, before + start):
+                return wrong
+            start += len(portion)
+            # The first records wait for connections and logins, which parsing would slow down.
+            while self._unchecked and (
+                self._unchecked[0].delivery.done
+                or len(self._unchecked) > _UNCHECKED_CALLS
+                or (not self.acknowledged and start < len(chunk))
+            ):
+                await self._check()
+        return None
+
+    async def _write_portion(self, portion: list[bytes], before: int) -> PegelError | None:
         wrong: WrongLineError | None = None
+        began = time.monotonic()
         try:
-            columns = self._split(chunk, before)
+            columns = self._split(portion, before)
         except WrongLineError as error:
-            wrong, chunk = error, chunk[: error.line - before - 1]
-            columns = self._split(chunk, before)
-        self.size += sum(map(len, chunk))
+            wrong, portion = error, portion[: error.line - before - 1]
+            columns = self._split(portion, before)
+        self._portions.on_parsed(len(portion), columns, began, time.monotonic())
+        lengths = list(map(len, portion))
+        self.size += sum(lengths)
         if columns.values:
-            calls, through = len(self._unchecked), before + len(chunk)
-            longest = before + 1 + max(range(len(chunk)), key=lambda index: len(chunk[index]))
-            numbers = _line_numbers(chunk, before, len(columns.values))
+            calls, through = len(self._unchecked), before + len(portion)
+            longest = before + 1 + lengths.index(max(lengths))
+            numbers = _line_numbers(portion, before, len(columns.values))
             try:
                 await self._send(columns, numbers, through, longest)
             except (asyncio.CancelledError, PegelError) as error:
@@ -205,18 +220,18 @@ class Import:
         if self._partition is not None or columns.partitions is None:
             await self._send_to(self._partition, columns, numbers, through, through, longest)
             return
-        chosen: dict[int | None, list[int]] = {}
-        for index, partition in enumerate(columns.partitions):
-            chosen.setdefault(partition, []).append(index)
+        chosen = grouped(columns.partitions)
         # Begin with the highest partition: if it exists, all do, and nothing is sent before that is
         # known.
         order = sorted(chosen, key=lambda partition: -1 if partition is None else partition)
         for partition in reversed(order):
             done = through if partition == order[0] else 0
-            indexes = chosen[partition]
-            lines = [numbers[index] for index in indexes] if numbers else ()
+            records, lines = columns, numbers
+            if len(chosen) > 1:
+                records = columns.of(chosen[partition])
+                lines = [numbers[index] for index in chosen[partition]] if numbers else ()
             try:
-                await self._send_to(partition, columns.of(indexes), lines, done, through, longest)
+                await self._send_to(partition, records, lines, done, through, longest)
             except PegelError as error:
                 if partition is None or not str(error).endswith(f", not {partition}"):
                     raise
@@ -235,8 +250,8 @@ class Import:
         last: int,
         longest: int,
     ) -> None:
-        timestamps = columns.timestamps
         now = time.time_ns() // 1_000_000
+        timestamps = [now if at is None else at for at in columns.timestamps or ()]
         with arguments_checked():
             delivery = await self._producer.send_many_soon(
                 self._topic,
@@ -244,9 +259,7 @@ class Import:
                 keys=columns.keys,
                 headers=columns.headers,
                 partition=partition,
-                timestamps=None
-                if timestamps is None
-                else unchanged_timestamps(now if t is None else t for t in timestamps),
+                timestamps=unchanged_timestamps(timestamps) or None,
             )
         self._unchecked.append(_Sent(delivery, through, last, longest, columns, numbers))
 
@@ -299,13 +312,17 @@ class Import:
         self.written = self.written if written is None else written
         self._refused = refused if is_certain else []
 
+    def too_large_line(self) -> str:
+        """Which line a broker has rejected because of its size; "" if none."""
+        return f"that is line {self._too_large:,}" if self._too_large else ""
+
     def told(self) -> str:
         """What was written, and how to continue; "" if nothing was sent."""
         # Continuing at the first refused line would repeat later lines, or fail again.
         if self._refused and (self._in_doubt or (self._too_large and self.acknowledged)):
             return self._told_refused()
         if self._too_large:
-            return f"that is line {self._too_large:,}; {self._told_written()}"
+            return f"{self.too_large_line()}; {self._told_written()}"
         return self._told_written()
 
     def _told_refused(self) -> str:
@@ -351,40 +368,14 @@ class Import:
     def is_throttled(self) -> bool:
         return self._producer.is_throttled()
 
-    def _show_progress(self) -> None:
-        now = time.monotonic()
-        if now - self._started < _SHOW_AFTER or now - self._shown < _SHOW_EVERY:
-            return
-        if not sys.stderr.isatty():
-            return
-        self._shown = now
-        rate = self.acknowledged / (now - self._started)
-        show_progress(f"{self.acknowledged:,} records, {rate:,.0f}/s")
 
-    def hide_progress(self) -> None:
-        if self._shown:
-            show_progress("")
-
-    def report(self, as_json: bool) -> None:
-        seconds = time.monotonic() - self._started
-        if as_json:
-            print_json(
-                {
-                    "topic": self._topic,
-                    "records": self.acknowledged,
-                    "bytes": self.size,
-                    "seconds": round(seconds, 3),
-                }
-            )
-        elif sys.stderr.isatty():
-            echo(f"{counted(self.acknowledged, 'record')} in {seconds:.1f} s", err=True)
-
-
-async def carry_out(job: Import, lines: InputLines, timeout: float) -> None:
+async def carry_out(
+    job: Import, lines: InputLines, timeout: float, tell: Callable[[str], None]
+) -> None:
     """Write everything, unless the oldest unacknowledged lines stay so for ``timeout`` seconds.
 
     When cancelled, it stops reading and waits up to ``_AFTER_SIGNAL`` seconds for what was
-    already read.
+    already sent. ``tell`` gets the reasons for long waits.
 
     Raises:
         DeliveryTimeoutError: nothing is being acknowledged; it says why.
@@ -392,7 +383,7 @@ async def carry_out(job: Import, lines: InputLines, timeout: float) -> None:
     """
     writing = asyncio.ensure_future(job.write(lines))
     try:
-        await _watch(job, writing, timeout)
+        await _watch(job, writing, timeout, tell)
     except asyncio.CancelledError:
         lines.stop()
         job.close_timeout = 0.0
@@ -406,7 +397,9 @@ async def carry_out(job: Import, lines: InputLines, timeout: float) -> None:
         raise failed
 
 
-async def _watch(job: Import, writing: asyncio.Future[None], timeout: float) -> None:
+async def _watch(
+    job: Import, writing: asyncio.Future[None], timeout: float, tell: Callable[[str], None]
+) -> None:
     """Wait until writing ends. Raises DeliveryTimeoutError."""
     oldest, waited, told = None, 0.0, ""
     reported_quota = False
@@ -420,11 +413,9 @@ async def _watch(job: Import, writing: asyncio.Future[None], timeout: float) -> 
         if job.is_throttled():  # it will continue, however long that takes
             waited = 0.0
             if not reported_quota:
-                job.hide_progress()
-                echo(
-                    "pegel: throttled, as this client is above its quota; it will continue by "
-                    "itself (see `pegel quotas list`)",
-                    err=True,
+                tell(
+                    "throttled, as this client is above its quota; it will continue by itself "
+                    "(see `pegel quotas list`)"
                 )
                 reported_quota = True
             continue
@@ -433,6 +424,5 @@ async def _watch(job: Import, writing: asyncio.Future[None], timeout: float) -> 
             job.close_timeout = 0.0
             raise DeliveryTimeoutError(f"no acknowledgement within {span(timeout)}: {why}")
         if waited >= _TELL_AFTER and why != told:
-            job.hide_progress()
-            echo(f"pegel: waiting for an acknowledgement: {why}", err=True)
+            tell(f"waiting for an acknowledgement: {why}")
             told = why

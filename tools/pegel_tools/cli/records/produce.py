@@ -1,39 +1,43 @@
-"""``pegel produce``: writes lines from standard input as records."""
+"""``pegel produce``: writes lines from files or standard input as records."""
 
 from __future__ import annotations
 
-import asyncio
 import os
-import re
 import sys
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Literal, cast
 
 import click
 
-from pegel.producer.lines import Columns, JsonLines, PlainLines, Split, WrongLineError
+from pegel.producer.lines import Columns, PlainLines, Split
 from pegel.runtime.parsing.ack_modes import parse_acks
-from pegel_tools.cli.records.input_lines import BYTES, InputLines
+from pegel_tools.cli.records.csv_input import (
+    SEPARATORS,
+    WholeRows,
+    is_csv_name,
+    without_csv_syntax,
+    without_empty_rows,
+)
+from pegel_tools.cli.records.garbage import collect_less_often
+from pegel_tools.cli.records.input_lines import BYTES, STANDARD_INPUT, InputLines
 from pegel_tools.cli.shared.options import (
     cluster_options,
     connect,
-    explain,
     fail,
     json_option,
     parse_pairs,
     run,
 )
 from pegel_tools.cli.shared.output import echo, print_json
-from pegel_tools.cli.shared.value_types import AckChoice
+from pegel_tools.cli.shared.value_types import LOAD_RATE, AckChoice
 from pegel_tools.cli.shared.vocabulary import partition_option, side_option, side_value
+from pegel_tools.rates import Rate
 
 if TYPE_CHECKING:
     from pegel.types import OffsetRange
 
-# A delivery fails when there is no progress (``--timeout``), not because many records are queued.
-_DELIVERY_TIMEOUT_MIN = 600.0
-# A field in quotes that contains quotes, as spreadsheets write it. No JSON string looks like this.
-_DOUBLED_QUOTES = re.compile(rb'"[^"]*+(?:""[^"]*+)++"')
+_FIRST_FILE = f"{__name__}.first_file"
 
 
 def _known_encoding(
@@ -62,32 +66,6 @@ def _with_key(split: Split, key: bytes) -> Split:
     return keyed
 
 
-def _without_csv_syntax(split: Split, separator: bytes) -> Split:
-    """Skip a spreadsheet's empty rows, and refuse lines that would leave its quotes in a record."""
-    is_tab = separator == b"\t"
-
-    def is_csv(line: bytes) -> bool:
-        key, _, value = line.partition(separator)
-        if is_tab:  # `pegel consume --with-keys` prints such lines, also with JSON strings
-            return any(_DOUBLED_QUOTES.fullmatch(field) for field in (key, value))
-        return key.startswith(b'"') or value.startswith(b'"') or line == b"sep=" + separator
-
-    def checked(lines: list[bytes], before: int) -> Columns:
-        if not is_tab:
-            lines = [line if line.strip(separator) else b"" for line in lines]
-        wrong = next((n for n, line in enumerate(lines) if is_csv(line)), None)
-        if wrong is None:
-            return split(lines, before)
-        split(lines[:wrong], before)  # an earlier line may be invalid too
-        raise WrongLineError(
-            before + wrong + 1,
-            "has the quotes or the `sep=` of a CSV file, which would become a part of the record; "
-            f"convert the file for --json-lines, or keep them with --encoding {BYTES}",
-        )
-
-    return checked
-
-
 def _with_tombstones(split: Split) -> Split:
     def nulled(lines: list[bytes], before: int) -> Columns:
         columns = split(lines, before)
@@ -109,18 +87,43 @@ def _separator(context: click.Context, _option: click.Parameter, long: str | Non
     return text
 
 
-def _print_offsets(records: OffsetRange, as_json: bool) -> None:
-    first, last = records.first_offset, records.first_offset + records.count - 1
-    if as_json:
-        place = {"topic": records.topic, "partition": records.partition}
-        print_json({**place, "first_offset": first, "records": records.count})
-        return
-    offsets = f"offset {first}" if first == last else f"offsets {first} to {last}"
-    echo(f"{records.topic}-{records.partition}: {offsets if first >= 0 else 'offset unknown'}")
+def _topic(context: click.Context, argument: click.Parameter, first: str | None) -> str | None:
+    """With ``-t TOPIC``, as in kcat, the first argument is a file too."""
+    named: str | None = side_value(context, "named_topic")
+    if named is None and first is None and not context.resilient_parsing:
+        raise click.MissingParameter(ctx=context, param=argument)
+    context.meta[_FIRST_FILE] = () if named is None or first is None else (first,)
+    return first if named is None else named
 
 
-@click.command(context_settings={"allow_extra_args": True})  # to refuse them with advice
-@click.argument("topic")
+def _files(context: click.Context, _argument: click.Parameter, rest: tuple[str, ...]) -> object:
+    return (*context.meta.get(_FIRST_FILE, ()), *rest)
+
+
+def _check_files(files: tuple[str, ...]) -> None:
+    """Check all files first, so that a mistyped name does not end an import half-way."""
+    for name in files:
+        if name == STANDARD_INPUT:
+            continue
+        if not os.path.exists(name):
+            raise click.UsageError(
+                f"there is no file {name!r}: records come from files or from standard input, as "
+                "in `pegel produce TOPIC FILE` or `echo hello | pegel produce TOPIC`"
+            )
+        if os.path.isdir(name):
+            raise click.UsageError(
+                f"{name!r} is a directory: name its files, as in {os.path.join(name, '*')}"
+            )
+        if not os.access(name, os.R_OK):
+            raise click.UsageError(f"you have no permission to read {name!r}")
+
+
+@click.command()
+@click.argument("topic", required=False, metavar="TOPIC", callback=_topic)
+@click.argument(
+    "files", nargs=-1, type=click.Path(readable=False), metavar="[FILE]...", callback=_files
+)
+@side_option("-t", "--topic", "named_topic", hidden=True)
 @cluster_options
 @click.option(
     "--key-separator",
@@ -144,7 +147,8 @@ def _print_offsets(records: OffsetRange, as_json: bool) -> None:
 @click.option(
     "--one-record",
     is_flag=True,
-    help="Write all of the input as a single record, unchanged: a picture, or indented JSON.",
+    help="Write each file, or standard input, as one record, unchanged: a picture, or indented "
+    "JSON.",
 )
 @click.option(
     "-H",
@@ -191,7 +195,18 @@ def _print_offsets(records: OffsetRange, as_json: bool) -> None:
     type=click.IntRange(min=1),
     default=1,
     metavar="N",
-    help="Start at line N, to continue an import that stopped there.",
+    help="Start at line N of the first input, to continue an import that stopped there.",
+)
+@click.option(
+    "--transaction",
+    is_flag=True,
+    help="Write all records or none, in one transaction of at most 15 minutes.",
+)
+@click.option(
+    "--rate",
+    type=LOAD_RATE,
+    metavar="RATE",
+    help="Write this many records per second (500, 10k), or bytes (5MB/s). [default: no limit]",
 )
 @click.option(
     "--print-offsets",
@@ -201,6 +216,7 @@ def _print_offsets(records: OffsetRange, as_json: bool) -> None:
 @json_option("Print what was written as one JSON document.")
 def produce(
     topic: str,
+    files: tuple[str, ...],
     bootstrap: str,
     timeout: float,
     key_separator: str | None,
@@ -213,31 +229,36 @@ def produce(
     acks: str,
     compression: str,
     from_line: int,
+    transaction: bool,
+    rate: Rate | None,
     print_offsets: bool,
     as_json: bool,
     tombstones: bool = False,
     adapt: Callable[[Split], Split] | None = None,  # for an add-on that extends this command
 ) -> None:
-    """Write each line of standard input to TOPIC as a record.
+    """Write each line of the FILEs, or of standard input, to TOPIC as a record.
 
-    If it ends early, because of an invalid line or Ctrl-C, it says which lines were written.
+    A file that ends in .gz is unpacked, and in one that ends in .csv or .tsv, each row is a record.
+    If the command ends early, because of an invalid line or Ctrl-C, it says which lines were
+    written.
 
     \b
     seq 1000 | pegel produce numbers
     echo "alice:10 euros" | pegel produce payments --key-separator :
     echo "alice:" | pegel produce accounts --key-separator : --tombstones
     pegel produce photos --one-record --key cat --print-offsets < cat.jpg
-    pegel produce logs --compression zstd < app.log
+    pegel produce logs --compression zstd app.log.1.gz app.log
+    pegel produce orders --transaction --rate 10k orders.txt
     echo '{"key": "alice", "value": {"euros": 10}, "headers": {"from": "shop"}}' |
         pegel produce payments --json-lines
     pegel consume orders --exit-at-end --json |
         pegel produce copy --json-lines
     """
-    if extra := click.get_current_context().args:
-        raise click.UsageError(
-            f"unexpected argument {extra[0]!r}: records come from standard input, as in "
-            "`echo hello | pegel produce TOPIC` or `pegel produce TOPIC < FILE`"
-        )
+    _check_files(files)
+    if transaction and acks != "all":
+        raise click.UsageError("a transaction needs --acks all: leave out --acks")
+    if one_record and from_line > 1:
+        raise click.UsageError("--one-record counts no lines: leave out --from-line")
     if json_lines and key_separator is not None:
         raise click.UsageError(
             "a JSON line contains its key: leave out --key-separator or --json-lines"
@@ -256,67 +277,73 @@ def produce(
             raise click.BadParameter("the separator is empty", param_hint="--key-separator")
 
     headers = tuple((k, v.encode()) for k, v in parse_pairs(header, "--header"))
+    if tombstones and key is None and separator is None and not json_lines:
+        raise click.UsageError(
+            "tombstones without keys delete nothing: to delete a key, write the line `KEY:` "
+            "with `--key-separator :`; null values without keys need --json-lines"
+        )
     if json_lines:
-        split: Split = JsonLines(headers)
+        from pegel_tools.cli.records.json_input import BulkJsonLines
+
+        split: Split = BulkJsonLines(headers)
     else:
         split = PlainLines(separator, headers)
-        if separator in {b",", b";", b"\t"} and encoding != BYTES:
-            split = _without_csv_syntax(split, separator)
+    may_be_csv = not (json_lines or one_record or encoding == BYTES)
+    if may_be_csv and separator is not None and separator in SEPARATORS:
+        split = without_csv_syntax(split, separator)
     if key is not None:
         split = _with_key(split, os.fsencode(key))
     if tombstones:
-        if key is None and separator is None and not json_lines:
-            raise click.UsageError(
-                "tombstones without keys delete nothing: to delete a key, write the line `KEY:` "
-                "with `--key-separator :`; null values without keys need --json-lines"
-            )
         split = _with_tombstones(split)
     if adapt is not None:
         split = adapt(split)
 
-    def on_written(records: OffsetRange) -> None:
-        if print_offsets:
-            _print_offsets(records, as_json)
+    def open_input(name: str) -> tuple[InputLines, Split]:
+        is_csv = may_be_csv and is_csv_name(name)
+        lines = InputLines(
+            sys.stdin.fileno() if name == STANDARD_INPUT else name,
+            encoding or (BYTES if one_record else None),
+            whole=one_record,
+            csv=is_csv,
+        )
+        if is_csv:
+            return lines, without_empty_rows(split)
+        return lines, WholeRows(split) if may_be_csv else split
 
     async def work() -> None:
-        from pegel.errors import PegelError
-        from pegel_tools.cli.records.importing import Import, carry_out
+        from pegel_tools.cli.records.import_run import ImportRun
 
-        lines = InputLines(
-            sys.stdin.fileno(), encoding or (BYTES if one_record else None), whole=one_record
-        )
-        ended = ""
         async with connect(bootstrap, timeout) as client:
-            producer = client.producer(
+            imports = ImportRun(
+                client,
+                topic,
+                partition=partition,
                 acks=parse_acks(acks),
                 compression=cast(Literal["none", "gzip", "snappy", "lz4", "zstd"], compression),
-                linger_ms=2.0,
-                delivery_timeout=max(timeout, _DELIVERY_TIMEOUT_MIN),
+                rate=rate,
+                transaction=transaction,
+                timeout=timeout,
+                on_written=partial(_print_offsets, as_json=as_json) if print_offsets else None,
             )
-            job = Import(
-                producer,
-                topic,
-                partition,
-                split,
-                from_line,
-                on_written=on_written,
-                has_acks=acks != "0",
-            )
-            try:
-                await carry_out(job, lines, timeout)
-            except PegelError as error:
-                ended = explain(error)
-            except asyncio.CancelledError:
-                ended = "interrupted"
-            job.hide_progress()
-            await job.close()
-        if ended:
-            fail("; ".join(filter(None, [ended, job.told()])))
-        if tombstones and key is not None and not job.acknowledged:
+            problem = await imports.write(files or (STANDARD_INPUT,), open_input, from_line)
+        if problem:
+            fail(problem)
+        if tombstones and key is not None and not imports.records:
             fail(
                 "the input is empty, so no tombstone was written; to delete the key, pass an "
                 "empty line, as `echo | pegel produce …` does"
             )
-        job.report(as_json)
+        imports.report(as_json)
 
+    collect_less_often()
     run(work())
+
+
+def _print_offsets(records: OffsetRange, as_json: bool) -> None:
+    first, last = records.first_offset, records.first_offset + records.count - 1
+    if as_json:
+        place = {"topic": records.topic, "partition": records.partition}
+        print_json({**place, "first_offset": first, "records": records.count})
+        return
+    offsets = f"offset {first}" if first == last else f"offsets {first} to {last}"
+    echo(f"{records.topic}-{records.partition}: {offsets if first >= 0 else 'offset unknown'}")

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, TypedDict, TypeVar, Unpack
 
 import click
 
+from pegel_tools.cli.shared.near_names import note_near_name
 from pegel_tools.cli.shared.options import cluster_options, connect, json_option, parse_settings
 from pegel_tools.cli.shared.output import echo, print_json, print_table
 from pegel_tools.cli.shared.replica_warnings import check_minimum
@@ -68,14 +69,22 @@ async def show_configs(
     kind: ConfigResourceType, name: str, **options: Unpack[ConfigOptions]
 ) -> None:
     """Change configs if asked to, then show them: those that are not defaults, or all."""
+    from pegel.errors import TopicNotFoundError
+
     changes = parse_changes(options["to_set"], options["unset"])
     timeout = options["timeout"]
     async with connect(options["bootstrap"], timeout) as client:
-        if changes:
-            await client.admin.alter_config(kind, name, changes, timeout=timeout)
-            if kind.name == "TOPIC":
-                await check_minimum(client, name, changes, None, timeout)
-        entries = await client.admin.describe_config(kind, name, timeout=timeout)
+        if kind.name == "GROUP":
+            await note_near_name(client, "group", name)
+        try:
+            if changes:
+                await client.admin.alter_config(kind, name, changes, timeout=timeout)
+                if kind.name == "TOPIC":
+                    await check_minimum(client, name, changes, None, timeout)
+            entries = await client.admin.describe_config(kind, name, timeout=timeout)
+        except TopicNotFoundError as error:
+            error._missing_topic = name
+            raise
     shown = [e for e in entries if options["show_all"] or _is_own(e, kind)]
     what = kind.name.lower().partition("_")[0]
     if options["as_json"]:

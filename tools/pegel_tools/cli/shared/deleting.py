@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Awaitable, Callable, Sequence
+from typing import TYPE_CHECKING
 
+from pegel_tools.cli.shared.near_names import with_near_name
 from pegel_tools.cli.shared.options import explain
 from pegel_tools.cli.shared.output import echo, print_json
+
+if TYPE_CHECKING:
+    from pegel.client import AsyncClient
 
 
 async def delete_each(
@@ -15,6 +20,7 @@ async def delete_each(
     delete: Callable[[str], Awaitable[object]],
     *,
     as_json: bool,
+    client: AsyncClient | None = None,
     execute: bool = True,
     absent: tuple[type[Exception], ...] = (),
 ) -> None:
@@ -23,6 +29,7 @@ async def delete_each(
     If the cluster does not respond, the others are not tried: each would take as long.
 
     Args:
+        client: looks for the near name, if the first error is about a missing topic or group.
         execute: False for a preview, in which ``delete`` only checks a name.
         absent: errors that mean that there is nothing to delete, and are no failure.
     """
@@ -39,8 +46,11 @@ async def delete_each(
             echo(f"pegel: there is no {kind} {name}", err=True)
             continue
         except BrokerError as error:
+            message = explain(error)
+            if client is not None and not has_failed:
+                message = await with_near_name(client, message)
             has_failed = True
-            echo(f"pegel: {explain(error)}", err=True)
+            echo(f"pegel: {message}", err=True)
             continue
         deleted.append(name)
         if not as_json:

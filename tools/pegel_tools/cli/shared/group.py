@@ -18,6 +18,15 @@ class ConnectionOption(click.Option):
     """Says how to reach the cluster. The help lists these after a command's own options."""
 
 
+class BootstrapOption(ConnectionOption):
+    """Also takes rpk's ``--brokers``, unless the command has a similar option of its own."""
+
+    def add_to_parser(self, parser: Any, ctx: click.Context) -> None:
+        super().add_to_parser(parser, ctx)
+        if not any(flag.startswith("--broker") for one in ctx.command.params for flag in one.opts):
+            parser.add_option(obj=self, opts=["--brokers"], dest=self.name)
+
+
 def was_typed(ctx: click.Context | None, name: str | None) -> bool:
     """Whether the command line, or a file that it names, has given this option to ``ctx``."""
     return ctx is not None and ctx.get_parameter_source(name or "") is ParameterSource.COMMANDLINE

@@ -7,9 +7,9 @@ import os
 import re
 import sys
 from collections.abc import Callable, Coroutine, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
-from functools import wraps
+from functools import partial, wraps
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 
@@ -18,7 +18,7 @@ from click.core import ParameterSource
 
 from pegel.runtime.parsing.pairs import split_pair
 from pegel_tools.cli.shared.command_config import chosen_properties
-from pegel_tools.cli.shared.group import ConnectionOption
+from pegel_tools.cli.shared.group import BootstrapOption, ConnectionOption
 from pegel_tools.cli.shared.login import (
     doubtful_password,
     kept_option,
@@ -26,6 +26,7 @@ from pegel_tools.cli.shared.login import (
     login_options,
     with_options,
 )
+from pegel_tools.cli.shared.near_names import MISSING, with_near_name
 from pegel_tools.cli.shared.output import discard_output, echo
 from pegel_tools.cli.shared.signals import interrupted_by_sigterm
 from pegel_tools.cli.shared.times import show_seconds
@@ -52,6 +53,7 @@ DEFAULT_BOOTSTRAP = "localhost:9092,localhost:9093,localhost:9094"
 _TLS = "pegel.security.tls"
 _KEY_PASSWORD_VARIABLE = "PEGEL_TLS_KEY_PASSWORD"
 _CLIENT = "pegel.client"
+_RECONNECT = "pegel.reconnect"
 
 
 def cluster_options(function: F, login: str = "--user") -> F:
@@ -75,7 +77,7 @@ def cluster_options(function: F, login: str = "--user") -> F:
     return click.option(
         "-b",
         "--bootstrap",
-        cls=ConnectionOption,
+        cls=BootstrapOption,
         envvar="PEGEL_BOOTSTRAP",
         default=DEFAULT_BOOTSTRAP,
         metavar="HOST:PORT,…",
@@ -194,6 +196,7 @@ def connect(
     context = click.get_current_context(silent=True)
     if context is not None:
         context.meta[_CLIENT] = client
+        context.meta[_RECONNECT] = partial(AsyncClient, bootstrap, options=options)
     return client
 
 
@@ -221,7 +224,7 @@ def run(work: Coroutine[None, None, None], *, interrupt_code: int = 1) -> None:
 
     try:
         with asyncio.Runner(loop_factory=_loop_factory()) as runner:
-            runner.run(interrupted_by_sigterm(work))
+            runner.run(interrupted_by_sigterm(_suggesting_names(work)))
     except PegelError as error:
         fail(explain(error))
     except KeyboardInterrupt:
@@ -231,6 +234,22 @@ def run(work: Coroutine[None, None, None], *, interrupt_code: int = 1) -> None:
     except OSError as error:  # usually a full disk; network errors have types of their own
         discard_output(sys.stdout)
         fail(f"the output cannot be written: {error.strerror or error}")
+
+
+async def _suggesting_names(work: Coroutine[None, None, None]) -> None:
+    """If the work fails because a topic or group does not exist, name the one that is nearest."""
+    from pegel.errors import PegelError
+
+    try:
+        await work
+    except PegelError as error:
+        message, context = explain(error), click.get_current_context(silent=True)
+        if context is None or _RECONNECT not in context.meta or not MISSING.search(message):
+            raise
+        with suppress(PegelError):
+            async with context.meta[_RECONNECT]() as client:  # the command has closed its own
+                message = await with_near_name(client, message)
+        raise PegelError(message) from None
 
 
 def _loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:

@@ -13,6 +13,7 @@ from pegel.runtime.parsing.ack_modes import parse_acks
 from pegel.runtime.parsing.addresses import Address, parse_address
 from pegel.runtime.parsing.sizes import parse_rate
 from pegel.runtime.parsing.times import parse_duration, parse_time
+from pegel_tools.rates import parse_load_rate
 
 T = TypeVar("T")
 
@@ -96,6 +97,8 @@ REPLICAS = WholeNumber(1, _INT16)
 REVISION = WholeNumber(1, _INT64)
 # Bytes per second: 20MB/s.
 RATE = Typed("rate", parse_rate)
+# Records or bytes per second: 10k, 5MB/s.
+LOAD_RATE = Typed("load rate", parse_load_rate)
 
 # Milliseconds since 1970: 10m (ago), 2026-11-23T20:05, or the output of `date +%s`.
 TIME = Typed("time", lambda text: parse_time(text, datetime.now(UTC)))

@@ -61,6 +61,7 @@ async def delete(
             chosen,
             partial(step, timeout=timeout),
             as_json=as_json,
+            client=client,
             execute=execute,
             absent=(TopicNotFoundError,) if if_exists else (),
         )
