@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from pegel.types import ConsumerBatch
 
 _encoder = Encoder()
+# Joins texts so that one call escapes them all: JSON leaves this rare character as it is.
+_BETWEEN = b"\x7f"
 _PLAIN = bytes(range(0x7F))
 # A part of the lines: a template with one placeholder, and what that stands for in each line.
 _Part = tuple[bytes, Sequence[object]]
@@ -49,6 +51,10 @@ def json_lines(batch: ConsumerBatch, decoded: Sequence[Sequence[str | None]] | N
 def _field(name: bytes, column: Sequence[Any], decoded: Sequence[str | None] = ()) -> _Part:
     """Text is written as it is, and other bytes in base64 under a name that says so."""
     if not any(decoded):
+        with suppress(TypeError, UnicodeDecodeError):  # null, or not text
+            escaped = _encoder.encode(_BETWEEN.join(column).decode())[1:-1].split(_BETWEEN)
+            if len(escaped) == len(column):
+                return b', "%b": "%%b"' % name, escaped
         with suppress(UnicodeDecodeError):
             texts = [None if data is None else data.decode() for data in column]
             return b', "%b": %%b' % name, _encoder.encode_lines(texts).splitlines()
