@@ -17,7 +17,13 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple, TypeVar
 
 from pegel.protocol.api_keys import APIS, ApiKey
-from pegel.protocol.compiler import MAX_TAGGED_FIELDS, ReadArray, stepwise_encoder, struct_codec
+from pegel.protocol.compiler import (
+    LENIENT_STRING_MAX,
+    MAX_TAGGED_FIELDS,
+    ReadArray,
+    stepwise_encoder,
+    struct_codec,
+)
 from pegel.protocol.errors import ProtocolError, TooManyElementsError
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.schema import Buffer, Message, Stored
@@ -149,7 +155,8 @@ def read_request_header(frame: memoryview) -> RequestHeader:
         if length >= 0:
             if position + length > len(frame):
                 raise ProtocolError("client id runs past the end of the frame")
-            client_id = str(frame[position : position + length], "utf-8")
+            errors = "replace" if length <= LENIENT_STRING_MAX else "strict"
+            client_id = str(frame[position : position + length], "utf-8", errors)
             position += length
         elif length != -1:
             raise ProtocolError("client id has a negative length")

@@ -20,6 +20,9 @@ from pegel.protocol.source import Source
 from pegel.protocol.wire import HELPERS, Writer, cheap_elements, read_int64s, unsigned_varint
 
 MAX_TAGGED_FIELDS = 64
+# C clients send names in any encoding. As in Kafka, a byte that is not UTF-8 becomes U+FFFD, which
+# takes three bytes. A string above this length might then not fit into a response, and is refused.
+LENIENT_STRING_MAX = (2**15 - 1) // 3
 # The types of fixed size, for the module ``struct``.
 _FORMATS = {
     "bool": "?",
@@ -324,7 +327,8 @@ class _Decoder(_Generator):
 
     def _bytes(self, kind: str, target: str, null: str) -> None:
         """Read a string, bytes or records; ``null`` is the statement for a null."""
-        value = {"string": "str({}, 'utf-8')", "bytes": "bytes({})", "records": "{}"}[kind]
+        text = f"str({{}}, 'utf-8', 'replace' if n <= {LENIENT_STRING_MAX} else 'strict')"
+        value = {"string": text, "bytes": "bytes({})", "records": "{}"}[kind]
         self._length("int16" if kind == "string" else "int32")
         self._code.add(
             f"if 0 <= n <= size - p: {target} = {value.format('b[p:p + n]')}; p += n",
