@@ -12,6 +12,7 @@ from pegel.protocol.record_batch.retain import empty_batch
 from pegel_broker.log import ReadResult
 from pegel_broker.log.read.empty_batches import skip_empty_batches
 from pegel_broker.log.read.file_slice import FileSlice
+from pegel_broker.replication.send_memory import SendMemory
 
 EMPTIED = 15
 
@@ -50,20 +51,34 @@ async def test_a_follower_copies_the_empty_batches(is_in_sync):
         assert len(list(iter_batches(await replicas.until_identical()))) == EMPTIED
 
 
-async def test_a_long_response_stays_in_its_file_after_empty_batches_too():
+@pytest.mark.parametrize("has_memory", [True, False])
+async def test_a_consumer_gets_no_empty_batch_between_records(has_memory, monkeypatch):
+    """kafka-go crashes at two in a row. Without memory, a large batch stays in its file."""
+    if not has_memory:
+        monkeypatch.setattr(SendMemory, "answer_bytes", lambda _: 0)
+    header = read_header(records(b"gone"))._replace(partition_leader_epoch=0)
     async with Replicas(1) as replicas:
         replicas.create(1, cleanup_policy="compact")
         replicas.tell()
         log = replicas.members[1].log
-        await _add_emptied_segments(log)
-        log.append_as_leader(records(bytes(500_000), keys=[b"key"]), 0, NOW)
+        for offset in range(0, 12, 3):
+            for emptied in offset, offset + 1:
+                log.append_as_follower(bytes(empty_batch(header._replace(base_offset=emptied))))
+            log.append_as_leader(records(bytes(100_000 * (offset == 6)), keys=[b"key"]), 0, NOW)
         await settle(log)
         await replicas.stop(1)
         await replicas.restart(1)
         replicas.tell()
-        found = await replicas.fetch(1, 0)
-        assert found.next_offset == EMPTIED + 1
-        assert [type(part) for part in found.records] == [FileSlice]
+        offset, received = 0, []
+        while offset < 12:
+            found = await replicas.fetch(1, offset)
+            offset = found.next_offset
+            for part in found.records:
+                is_stored = isinstance(part, FileSlice)
+                received += (
+                    ["stored"] if is_stored else [h.base_offset for _, h in iter_batches(part)]
+                )
+        assert received == [2, 5, 8 if has_memory else "stored", 11]
 
 
 @pytest.mark.parametrize("is_cached", [False, True])

@@ -29,6 +29,7 @@ from pegel_broker.replication.results import FetchItem, FetchPlan, PartitionFetc
 from pegel_broker.replication.send_memory import SendMemory
 from pegel_controller.metadata import MetadataImage
 
+_SMALL_READ_BYTES: Final = 8 << 10
 _UNLIMITED_BYTES: Final = 2**31
 # While a consumer waits at the log end, the leader sends each record to the followers at once. A
 # consumer's fetch counts as waiting for at most this many seconds, even if it asks to wait longer.
@@ -177,17 +178,25 @@ class FetchReader:
             else self._context.sending.answer_bytes() - self._in_memory
         )
         room, memory, min_one = max(room, 0), max(memory, 0), self.size == 0
+        # Only batches in memory can be left out. If the response may hold no more, the read is so
+        # small that only a single large batch stays in its file.
+        is_in_memory = skips_empty and memory >= _SMALL_READ_BYTES
+        if skips_empty:
+            room = min(room, max(memory, _SMALL_READ_BYTES))
         try:
-            read = log.read(offset, room, limit_offset=limit, min_one=min_one, memory_bytes=memory)
             if skips_empty:
                 read_from = partial(
                     log.read,
                     max_bytes=room,
                     limit_offset=limit,
                     min_one=min_one,
-                    memory_bytes=memory,
+                    memory_bytes=None if is_in_memory else memory,
                 )
-                read = skip_empty_batches(read, read_from)
+                read = skip_empty_batches(read_from(offset), read_from)
+            else:
+                read = log.read(
+                    offset, room, limit_offset=limit, min_one=min_one, memory_bytes=memory
+                )
         except LogError as refused:
             result.error, self.urgent = refused.code, True
             return
@@ -198,7 +207,7 @@ class FetchReader:
             # Reserve space in the response for the maximum number of bytes that this read may
             # return.
             self.size += max(room, 1)
-            if room <= AT_ONCE_BYTES:  # larger reads stay in their files
+            if is_in_memory or room <= AT_ONCE_BYTES:  # larger reads stay in their files
                 self._in_memory += room
             return
         result.take(read)
