@@ -32,7 +32,13 @@ RUN_BY_TESTS = {
 }
 # Other campaigns start these programs. Tests run ``mirror.verdicts`` and the figures.
 STARTED_ELSEWHERE = {
-    "campaigns": {"exactly_once.loops", "mirror.verdicts", "ordinary_life.consumer", "sinks.loops"},
+    "campaigns": {
+        "chores.slow_node",
+        "exactly_once.loops",
+        "mirror.verdicts",
+        "ordinary_life.consumer",
+        "sinks.loops",
+    },
     "measure": {"figures", "figures.publish"},
 }
 

@@ -4,7 +4,7 @@ import pytest
 
 from pegel.protocol.codec import decode_request, encode_request, read_request_header
 from pegel.protocol.errors import ProtocolError
-from pegel.protocol.messages import HeartbeatRequest
+from pegel.protocol.messages.heartbeat import HeartbeatRequest
 
 
 def _in_latin_1(client_id, group_id):
