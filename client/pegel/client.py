@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import random
 import re
 import uuid
@@ -57,6 +58,7 @@ from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
 from pegel.consumer.reading.deserialized import Deserializers
 from pegel.consumer.topics import parse_topics
 from pegel.errors import ClosedError, PegelError
+from pegel.other_clients import names_our_arguments
 from pegel.producer import unclosed
 from pegel.producer.intercepted import InterceptedProducer
 from pegel.producer.interceptors import ProducerInterceptor
@@ -72,12 +74,14 @@ from pegel.runtime.timeouts import time_limit_at
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls, as_tls
 from pegel.types import (
-    Headers,
+    GivenHeaders,
     K,
+    K_contra,
     RecordMetadata,
     SendResult,
     TopicPartition,
     V,
+    V_contra,
     as_partition,
 )
 
@@ -102,7 +106,7 @@ class AsyncClient:
 
     Args:
         bootstrap: ``"host:port,…"`` or a list: any brokers of the cluster; the others are
-            discovered.
+            discovered. The default is the variable ``PEGEL_BOOTSTRAP``, or else localhost:9092.
         credentials: for brokers that require authentication: ``pegel.Scram256("alice", "…")``,
             ``Scram512``, ``Plain``, ``OAuthBearer``. If a broker rejects them, every call fails
             immediately (``AuthenticationError``).
@@ -114,9 +118,10 @@ class AsyncClient:
         options: timeouts, backoffs and the client id.
     """
 
+    @names_our_arguments
     def __init__(
         self,
-        bootstrap: str | Sequence[str] = "localhost:9092",
+        bootstrap: str | Sequence[str] = "$PEGEL_BOOTSTRAP",
         *,
         credentials: Credentials | None = None,
         tls: bool | str | Tls | None = None,
@@ -125,6 +130,8 @@ class AsyncClient:
         clock: Clock | None = None,
         rng: random.Random | None = None,
     ) -> None:
+        if bootstrap == "$PEGEL_BOOTSTRAP":
+            bootstrap = os.environ.get("PEGEL_BOOTSTRAP") or "localhost:9092"
         self._bootstrap = parse_bootstrap(bootstrap)
         self._owns_network = network is None
         self._heartbeat_runner: HeartbeatRunner | None = None
@@ -242,6 +249,7 @@ class AsyncClient:
             for outcome in outcomes
         )
 
+    @names_our_arguments
     async def create_topic(
         self,
         name: str,
@@ -269,11 +277,11 @@ class AsyncClient:
     async def send(
         self,
         topic: str,
-        value: bytes | None,
+        value: bytes | str | None,
         *,
-        key: bytes | None = None,
+        key: bytes | str | None = None,
         partition: int | None = None,
-        headers: Headers = (),
+        headers: GivenHeaders = (),
         timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
@@ -291,11 +299,11 @@ class AsyncClient:
     async def send_many(
         self,
         topic: str,
-        values: Iterable[bytes | None],
+        values: Iterable[bytes | str | None],
         *,
-        keys: Iterable[bytes | None] | None = None,
+        keys: Iterable[bytes | str | None] | None = None,
         partition: int | None = None,
-        headers: Iterable[Headers] | None = None,
+        headers: Iterable[GivenHeaders] | None = None,
         timestamps: Iterable[int | datetime] | int | None = None,
         timeout: float | None = None,
     ) -> SendResult:
@@ -311,6 +319,7 @@ class AsyncClient:
         )
 
     # Without ``tuple[()]``, pyright infers unknown keys and values from the default interceptors.
+    @names_our_arguments
     def producer(
         self,
         *,
@@ -325,12 +334,12 @@ class AsyncClient:
         partitioner: Partitioner = "murmur2",
         transactional_id: str | None = None,
         transaction_timeout: float = 60.0,
-        key_serializer: Serializer[K] | None = None,
-        value_serializer: Serializer[V] | None = None,
-        interceptors: Sequence[ProducerInterceptor[K, V]] | tuple[()] = (),
+        key_serializer: Serializer[K_contra] | None = None,
+        value_serializer: Serializer[V_contra] | None = None,
+        interceptors: Sequence[ProducerInterceptor[K_contra, V_contra]] | tuple[()] = (),
         max_in_flight: int = 5,
         request_bytes: int = 4 * 1024 * 1024,
-    ) -> Producer[K, V]:
+    ) -> Producer[K_contra, V_contra]:
         """Create a producer with its own settings (see ``ProducerOptions``).
 
         With a ``transactional_id`` the producer writes in transactions; see
@@ -360,7 +369,7 @@ class AsyncClient:
         serializers = Serializers(key_serializer, value_serializer)
         if interceptors:
             info = ClientInfo(self._cluster, self._bootstrap)
-            producer: Producer[K, V] = InterceptedProducer(
+            producer: Producer[K_contra, V_contra] = InterceptedProducer(
                 self._cluster, options, serializers, interceptors, info
             )
         else:
@@ -368,6 +377,7 @@ class AsyncClient:
         self._producers.add(producer)
         return producer
 
+    @names_our_arguments
     def consumer(
         self,
         *topics: str | re.Pattern[str],
@@ -395,6 +405,7 @@ class AsyncClient:
         interceptors: Sequence[ConsumerInterceptor[K, V]] | tuple[()] = (),
         min_bytes: int = 1,
         fetch_bytes: int = 16 * 1024 * 1024,
+        wait_for_topic: bool = False,
     ) -> Consumer[K, V]:
         """Create a consumer of ``topics`` or of ``partitions``; see ``ConsumerOptions``.
 
@@ -427,6 +438,8 @@ class AsyncClient:
         self._check_open()
         if bool(topics) == bool(partitions):
             raise ValueError("give topics, or partitions=[(topic, partition), …]")
+        if wait_for_topic and partitions:
+            raise ValueError("wait_for_topic needs topics; it cannot wait for partitions")
         options = ConsumerOptions(
             offset_reset=offset_reset,
             isolation=isolation,
@@ -446,6 +459,7 @@ class AsyncClient:
             session_timeout=session_timeout,
             heartbeat_interval=heartbeat_interval,
             max_poll_interval=max_poll_interval,
+            wait_for_topic=wait_for_topic,
         )
         assigned = [as_partition(p) for p in partitions or ()]
         subscribed = parse_topics(topics)

@@ -320,6 +320,8 @@ class ConsumerOptions:
         heartbeat_interval: seconds between heartbeats, whose responses also announce a rebalance.
         max_poll_interval: seconds that a reader may take to process one batch, and that a rebalance
             waits for it. A reader that takes longer loses its partitions to the other members.
+        wait_for_topic: a topic that does not exist yet is no error, and is read from its first
+            record once it has been created.
     """
 
     offset_reset: OffsetReset | None = None
@@ -340,6 +342,7 @@ class ConsumerOptions:
     session_timeout: float = _SESSION_TIMEOUT
     heartbeat_interval: float = 1.0
     max_poll_interval: float = 300.0
+    wait_for_topic: bool = False
 
     def __post_init__(self) -> None:
         convert_fields(self)

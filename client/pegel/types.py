@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, SupportsIndex, cast, overload
@@ -11,17 +11,23 @@ from pegel.protocol.record_batch import RecordColumns
 from pegel.protocol.record_batch.fields import RecordFactory, RecordFields
 
 Headers = Sequence[tuple[str, bytes | None]]
+# A producer also takes a dict of headers, and text as their values.
+GivenHeaders = Sequence[tuple[str, bytes | str | None]] | Mapping[str, bytes | str | None]
 
-# The types of keys and values: bytes, unless a serializer or deserializer converts them.
+# The types of keys and values: bytes, unless a serializer or deserializer converts them. A
+# producer is also given text.
 if TYPE_CHECKING:
     from typing_extensions import TypeVar
 
     K = TypeVar("K", default=bytes)
     V = TypeVar("V", default=bytes)
+    K_contra = TypeVar("K_contra", default=bytes | str, contravariant=True)
+    V_contra = TypeVar("V_contra", default=bytes | str, contravariant=True)
 else:  # Python 3.11 has no defaults
     from typing import TypeVar
 
     K, V = TypeVar("K"), TypeVar("V")
+    K_contra, V_contra = TypeVar("K_contra"), TypeVar("V_contra")
 
 
 class TopicPartition(NamedTuple):

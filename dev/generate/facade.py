@@ -131,9 +131,10 @@ _ENTERED = """
 # What is not simply the asynchronous method run elsewhere.
 BODIES = {
     "Client.__init__": '''
+        @names_our_arguments
         def __init__(
             self,
-            bootstrap: str | Sequence[str] = "localhost:9092",
+            bootstrap: str | Sequence[str] = "$PEGEL_BOOTSTRAP",
             *,
             credentials: Credentials | None = None,
             tls: bool | str | Tls | None = None,
@@ -160,11 +161,11 @@ BODIES = {
         def send_soon(
             self,
             topic: str,
-            value: V | None,
+            value: V_contra | None,
             *,
-            key: K | None = None,
+            key: K_contra | None = None,
             partition: int | None = None,
-            headers: Headers = (),
+            headers: GivenHeaders = (),
             timestamp: int | datetime | None = None,
             on_delivery: OnDelivery | None = None,
         ) -> Pending[RecordMetadata]:
@@ -377,7 +378,7 @@ UNWRAPPED = {
 # The types of arguments that may run the caller's code when they are read.
 _COLLECTION = re.compile(r"\b(Iterable|Sequence|Mapping)\[|^Offsets\b")
 # These take the types of keys and values.
-GENERIC = {"Consumer", "Producer"}
+GENERIC = {"Consumer": "[K, V]", "Producer": "[K_contra, V_contra]"}
 # These have synchronous classes of their own, which are returned instead.
 WRAPPED = {
     "Admin", "Consumer", "Election", "Lock", "Ownership", "Producer", "Queue", "State",
@@ -452,7 +453,7 @@ def without_asyncio(doc: str) -> str:
 
 def _parameters(facade: Facade) -> str:
     """Of its type: those of keys and values, where it has any."""
-    return "[K, V]" if facade.name in GENERIC else ""
+    return GENERIC.get(facade.name, "")
 
 
 def _method(facade: Facade, function: ast.FunctionDef | ast.AsyncFunctionDef) -> str:
@@ -470,15 +471,16 @@ def _method(facade: Facade, function: ast.FunctionDef | ast.AsyncFunctionDef) ->
     head = f"def {name}({ast.unparse(function.args)}) -> {result}:"
     if doc is not None:
         head += f'\n        """{doc}"""'
-    is_property = any(ast.unparse(d) == "property" for d in function.decorator_list)
+    decorators = list(map(ast.unparse, function.decorator_list))
+    kept = [each for each in decorators if each in {"property", "names_our_arguments"}]
+    head = "".join(f"@{decorator}\n    " for decorator in kept) + head
     call = f"self._inner.{name}({_arguments(function)})"
     if facade.name == "Producer" and name.startswith("send_many"):  # may serialize as it reads
         head += "\n        values, keys = self._inner._read_columns(topic, values, keys)"
         call = re.sub(r"collected\((values|keys)\)", r"\1", call)
-    if is_property:
+    if "property" in decorators:
         body = f"return self._portal.run(lambda: self._inner.{name})"
-        return f"    @property\n    {head}\n        {body}"
-    if isinstance(function, ast.AsyncFunctionDef):
+    elif isinstance(function, ast.AsyncFunctionDef):
         if result.startswith("Iterator"):
             body = f"return self._portal.iterate({call})"
         elif result.startswith("Pending"):
@@ -528,6 +530,7 @@ def generate(facade: Facade) -> str:
                 + (CONSUMER_ATTRIBUTES if facade.name == "Consumer" else "")
             ),
         )
+    generic = f"(Generic{_parameters(facade)})" if facade.name in GENERIC else ""
     alias = f" as Async{facade.name}" if facade.name != "Client" else ""
     return "\n".join(
         [
@@ -544,7 +547,7 @@ def generate(facade: Facade) -> str:
             "",
             _constants(facade),
             "",
-            f"class {facade.name}{'(Generic[K, V])' if facade.name in GENERIC else ''}:",
+            f"class {facade.name}{generic}:",
             f'    """{facade.summary} without asyncio, from any thread.',
             "",
             f"    Names, types and behaviour are those of ``pegel.{facade.inner}``.",

@@ -156,7 +156,7 @@ def test_errors_are_reported_once_and_still_raised() -> None:
             with pytest.raises(ValueError, match="only partition 0, not 5"):
                 producer.send_many("t", [b"4"], partition=5)
             with pytest.raises(TypeError, match="a value must be bytes"):
-                producer.send("t", "5")
+                producer.send("t", 5)
             for soon in ({"on_delivery": lambda error, _: told.append(error)}, {}):
                 cluster.script(ApiKey.PRODUCE, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
                 producer.send_soon("t", b"%d" % (6 + len(soon)), **soon)
@@ -175,7 +175,7 @@ def test_errors_are_reported_once_and_still_raised() -> None:
         (b"2", unknown),
         (b"3", unknown),
         (b"4", "ValueError"),
-        ("5", "TypeError"),
+        (5, "TypeError"),
         (b"7", refused),
         (b"6", refused),
     ]
@@ -198,7 +198,7 @@ def test_errors_of_interceptors_affect_nothing(caplog: pytest.LogCaptureFixture)
 
 @pytest.mark.parametrize(
     "wrong",
-    [{"topic": "u"}, {"headers": [("a", "text")]}, {"headers": {"a": b""}}, {"timestamp": -1}],
+    [{"topic": "u"}, {"headers": [("a", 1)]}, {"headers": {1: b""}}, {"timestamp": -1}],
 )
 def test_an_invalid_record_from_an_interceptor_is_not_sent(wrong: dict[str, object]) -> None:
     class Wrong(pegel.ProducerInterceptor):

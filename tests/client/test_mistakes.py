@@ -8,7 +8,7 @@ import pegel
 from pegel import AsyncClient, Client, ClientOptions, TopicPartition
 from pegel.config import parse_bootstrap
 from pegel.consumer.commits.offsets import next_offsets
-from pegel.producer.checks import record_size
+from pegel.producer.checks import as_bytes
 from pegel.types import as_partition
 
 
@@ -63,8 +63,8 @@ def test_a_callback_that_is_not_callable() -> None:
 
 
 def test_an_object_as_a_value() -> None:
-    with pytest.raises(TypeError, match=r"a value must be bytes, not dict; convert it"):
-        record_size({"euros": 10}, None, ())  # type: ignore[arg-type]
+    with pytest.raises(TypeError, match=r"a value must be bytes or text, not dict; convert it"):
+        as_bytes("value", {"euros": 10})
 
 
 def test_options_that_are_a_dict() -> None:

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import json
 import pickle
-from datetime import date
 from itertools import islice
 
 import msgpack
@@ -127,15 +125,15 @@ def test_an_error_in_a_serializer_is_raised_by_the_call() -> None:
         client.create_topic("t")
         with client.producer(value_serializer=to_json) as producer:
             for send in (producer.send, producer.send_soon):
-                with pytest.raises(TypeError, match="not JSON serializable") as caught:
-                    send("t", date(2026, 1, 1))
+                with pytest.raises(TypeError, match="JSON cannot represent a set") as caught:
+                    send("t", {1})
                 assert caught.value.__notes__ == ["while serializing a record for t"]
             with pytest.raises(ValueError, match="JSON") as refused:
                 producer.send_many("t", [1, float("nan")])
             assert refused.value.__notes__ == ["while serializing value 1 of a call, for t"]
-        text = client.producer(value_serializer=json.dumps)  # type: ignore[arg-type]
-        with text, pytest.raises(TypeError, match="a value must be bytes, not str"):
-            text.send("t", 1)
+        number = client.producer(value_serializer=abs)
+        with number, pytest.raises(TypeError, match="a value must be bytes or text, not int"):
+            number.send("t", 1)
 
 
 def test_mistakes_are_reported_at_once() -> None:

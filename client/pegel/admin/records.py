@@ -18,7 +18,7 @@ from pegel.protocol.messages.delete_records import (
 )
 from pegel.runtime.parsing.times import refuse_finer
 from pegel.runtime.plurals import no_partition
-from pegel.types import TopicPartition
+from pegel.types import TopicPartition, as_partition
 
 
 class RecordAdmin(AdminBase):
@@ -38,6 +38,7 @@ class RecordAdmin(AdminBase):
         """
         for time in times.values():
             refuse_finer(time)
+        times = {as_partition(tp): time for tp, time in times.items()}
         return await list_offsets(self._cluster, times, timeout=self._timeout(timeout))
 
     async def delete_records(

@@ -6,11 +6,15 @@ from collections.abc import Sequence
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST
+from pegel.cluster.metadata_cache import NOT_THERE
 from pegel.config import ConsumerOptions
 from pegel.consumer.fetching.positions import find_partitions
 from pegel.consumer.subscription import Subscription
 from pegel.consumer.topics import Topics, TopicWatch
 from pegel.types import TopicPartition
+
+# Seconds between two looks for a topic that does not exist yet.
+_LOOK_AGAIN = 0.5
 
 
 class Choice:
@@ -31,6 +35,7 @@ class Choice:
         self._cluster, self._subscription = cluster, subscription
         self.topics, self._partitions = topics, tuple(partitions)
         self._has_group = options.group is not None
+        self._waits_for_topics = options.wait_for_topic
         self._names = topics.names  # and those that match the patterns
         self._watch: TopicWatch | None = None
         self._reset_time = LATEST if options.offset_reset == "latest" else EARLIEST
@@ -44,8 +49,21 @@ class Choice:
 
     async def find_partitions(self, timeout: float) -> list[TopicPartition]:
         """Return the partitions that were chosen by name, once the metadata has all of them."""
-        metadata = self._cluster.metadata
-        return await find_partitions(metadata, self.topics.names, self._partitions, timeout)
+        metadata, names = self._cluster.metadata, self.topics.names
+        if self._waits_for_topics and not metadata.view.topics.keys() >= set(names):
+            metadata.want(names)
+            await metadata.refresh(timeout=timeout)
+            errors = metadata.view.topic_errors
+            names = tuple(name for name in names if errors.get(name) not in NOT_THERE)
+        return await find_partitions(metadata, names, self._partitions, timeout)
+
+    def look_for_missing(self) -> None:
+        """With ``wait_for_topic``, ask again soon for the topics that do not exist."""
+        if self._waits_for_topics:
+            metadata = self._cluster.metadata
+            if missing := set(self.topics.names).difference(metadata.view.topics):
+                metadata.want(sorted(missing))
+                metadata.refresh_within(_LOOK_AGAIN)
 
     async def watch_patterns(self) -> TopicWatch | None:
         """Add the topics that match; the caller passes the result to ``follow``, or ends it."""
@@ -58,6 +76,7 @@ class Choice:
     def follow(self, partitions: Sequence[TopicPartition], watch: TopicWatch | None) -> None:
         """The consumer starts to run, with the result of ``find_partitions``."""
         self._watch, self._start_of_new = watch, EARLIEST
+        self.look_for_missing()
         if not self.is_left_to_group:
             self._add(partitions)
 

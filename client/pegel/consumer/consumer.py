@@ -552,6 +552,7 @@ class Consumer(Generic[K, V]):
         # The client refers to its consumers only weakly. This listener keeps a running one alive,
         # so that the client closes it even if the program has dropped it.
         self._choice.add_new_partitions()
+        self._choice.look_for_missing()
 
     # -- internal: reading. A ``reader`` is one loop over the consumer, or ``BY_HAND``.
 

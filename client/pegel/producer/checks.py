@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from itertools import repeat
-from typing import TypeVar, cast
+from typing import Any, TypeVar, cast
 
 from pegel.config import MAX_BATCH_BYTES
 from pegel.errors import RecordTooLargeError
@@ -18,24 +18,73 @@ from pegel.producer.headers import HEADER_OVERHEAD, usual_size
 from pegel.runtime.integers import as_int
 from pegel.runtime.parsing.times import LIKE_SECONDS, to_milliseconds
 from pegel.runtime.plurals import no_partition
-from pegel.types import Headers, check_partition_number
+from pegel.types import GivenHeaders, Headers, check_partition_number
 
 T = TypeVar("T")
 
 _BYTES_OR_NONE = {bytes, type(None)}
 
 
+def as_bytes(name: str, data: object) -> bytes | None:
+    """Return a key or value, with text in UTF-8. Raises TypeError or ValueError."""
+    if type(data) is bytes or data is None:
+        return data
+    if isinstance(data, str):
+        return data.encode()
+    raise TypeError(
+        f"a {name} must be bytes or text, not {type(data).__name__}; convert it, as pegel.to_json "
+        "does"
+    )
+
+
+def column_as_bytes(name: str, column: Sequence[Any]) -> Sequence[bytes | None]:
+    """Like ``as_bytes``, for each item."""
+    kinds = set(map(type, column))
+    if kinds == {str}:
+        return list(map(str.encode, column))
+    return column if kinds <= _BYTES_OR_NONE else [as_bytes(name, each) for each in column]
+
+
+def as_headers(headers: Any) -> Headers:
+    """Return headers as pairs of text and bytes. Raises TypeError or ValueError."""
+    if not headers:
+        return ()
+    if usual_size(headers) >= 0:
+        return cast(Headers, headers)
+    if not isinstance(headers, Sequence | Mapping):
+        raise TypeError(
+            f"headers must be a dict or a list of pairs (name, value), not {type(headers).__name__}"
+        )
+    pairs = []
+    for header in headers.items() if isinstance(headers, Mapping) else headers:
+        if not isinstance(header, tuple | list) or len(header) != 2:
+            raise TypeError(f"a header must be a pair (name, value), not {header!r}")
+        name, value = header
+        if type(name) is not str:
+            raise TypeError(f"the name of a header must be text, not {type(name).__name__}")
+        pairs.append((name, as_bytes("header's value", value)))
+    return pairs
+
+
+def column_as_headers(column: Sequence[GivenHeaders]) -> list[Headers]:
+    """Like ``as_headers``, for each record. Neighbours that share their headers still do."""
+    found: list[Headers] = []
+    last: object = ()
+    pairs: Headers = ()
+    for each in column:
+        if each is not last:
+            last, pairs = each, as_headers(each)
+        found.append(pairs)
+    return found
+
+
 def record_size(value: bytes | None, key: bytes | None, headers: Headers) -> int:
     """An upper bound of a record's encoded size, in bytes.
 
     Raises:
-        TypeError, ValueError: a value that no record can contain.
-        RecordTooLargeError: it does not fit in any request.
+        ValueError: a header's name cannot be encoded.
+        RecordTooLargeError: the record does not fit in any request.
     """
-    if type(value) is not bytes and value is not None:
-        raise _not_bytes("value", value)
-    if type(key) is not bytes and key is not None:
-        raise _not_bytes("key", key)
     size = RECORD_OVERHEAD + (len(value) if value else 0) + (len(key) if key else 0)
     if headers:
         size += _headers_size(headers)
@@ -48,22 +97,7 @@ def _headers_size(headers: Headers) -> int:
     size = usual_size(headers)
     if size >= 0:
         return size
-    if not isinstance(headers, Sequence):
-        raise TypeError(
-            f"headers must be a list of pairs (name, value), not {type(headers).__name__}; for a "
-            "dict, give list(d.items())"
-        )
-    size = 0
-    for header in headers:
-        if not isinstance(header, tuple | list) or len(header) != 2:
-            raise TypeError(f"a header must be a pair (name, value), not {header!r}")
-        name, value = header
-        if type(name) is not str:
-            raise TypeError(f"the name of a header must be text, not {type(name).__name__}")
-        if value is not None and type(value) is not bytes:
-            raise _not_bytes("header's value", value)
-        size += len(name.encode()) + len(value or b"") + HEADER_OVERHEAD
-    return size
+    return sum(len(name.encode()) + len(value or b"") + HEADER_OVERHEAD for name, value in headers)
 
 
 def check_timestamps(timestamps: Sequence[int | datetime]) -> Sequence[int]:
@@ -109,14 +143,8 @@ def record_sizes(
     """Upper bounds of the encoded sizes of small records, in bytes.
 
     Raises:
-        TypeError: a value or key that is not bytes.
         RecordTooLargeError: a record that does not fit in any request.
     """
-    columns = (values,) if keys is None else (values, keys)
-    for name, column in zip(("value", "key"), columns, strict=False):
-        kinds = set(map(type, column))
-        if not kinds <= _BYTES_OR_NONE:
-            raise _not_bytes(name, next(m for m in column if type(m) not in _BYTES_OR_NONE))
     given = repeat(b"") if keys is None else keys
     try:  # looking for ``None`` first would take half as long again
         sizes = [RECORD_OVERHEAD + len(v) + len(k) for v, k in zip(values, given, strict=False)]  # type: ignore[arg-type]
@@ -147,7 +175,7 @@ def as_column(column: Iterable[T]) -> Sequence[T]:
 def check_columns(
     values: Sequence[object],
     keys: Sequence[object] | None,
-    headers: Sequence[Headers] | None,
+    headers: Sequence[object] | None,
     timestamps: Sequence[object] | int | None,
 ) -> None:
     for name, column in (("keys", keys), ("headers", headers), ("timestamps", timestamps)):
@@ -173,12 +201,6 @@ def check_partition(topic: str, partition: int, count: int) -> None:
     check_partition_number(partition)
     if not 0 <= partition < count:
         raise ValueError(no_partition(topic, count, partition))
-
-
-def _not_bytes(name: str, value: object) -> TypeError:
-    is_text = isinstance(value, str)
-    advice = "encode text with .encode()" if is_text else "convert it, as pegel.to_json does"
-    return TypeError(f"a {name} must be bytes, not {type(value).__name__}; {advice}")
 
 
 def _too_large(size: int) -> RecordTooLargeError:

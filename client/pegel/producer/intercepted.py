@@ -13,24 +13,24 @@ from pegel.cluster.cluster import Cluster
 from pegel.config import ProducerOptions
 from pegel.errors import BufferFullError
 from pegel.producer.batch import Delivery, ManyDelivery, OnDelivery
-from pegel.producer.checks import as_column, check_columns
+from pegel.producer.checks import as_column, as_headers, check_columns
 from pegel.producer.interceptors import Intercepted, Interceptors, ProducerInterceptor
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
 from pegel.producer.serializers import Serializers
 from pegel.runtime.integers import as_int
-from pegel.types import Headers, K, ProducerRecord, RecordMetadata, V
+from pegel.types import GivenHeaders, K_contra, ProducerRecord, RecordMetadata, V_contra
 
 
-class InterceptedProducer(Producer[K, V]):
+class InterceptedProducer(Producer[K_contra, V_contra]):
     """Shows each record to its interceptors, and then sends what they made of it."""
 
     def __init__(
         self,
         cluster: Cluster,
         options: ProducerOptions,
-        serializers: Serializers[K, V],
-        interceptors: Sequence[ProducerInterceptor[K, V]],
+        serializers: Serializers[K_contra, V_contra],
+        interceptors: Sequence[ProducerInterceptor[K_contra, V_contra]],
         info: ClientInfo,
     ) -> None:
         """Raises TypeError: not an interceptor."""
@@ -40,16 +40,18 @@ class InterceptedProducer(Producer[K, V]):
     async def send(
         self,
         topic: str,
-        value: V | None,
+        value: V_contra | None,
         *,
-        key: K | None = None,
+        key: K_contra | None = None,
         partition: int | None = None,
-        headers: Headers = (),
+        headers: GivenHeaders = (),
         timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
         sent = self.interceptors.on_send(
-            ProducerRecord(topic, value, key, as_int(partition), headers, as_int(timestamp))
+            ProducerRecord(
+                topic, value, key, as_int(partition), as_headers(headers), as_int(timestamp)
+            )
         )
         record = sent.record
         try:
@@ -71,16 +73,18 @@ class InterceptedProducer(Producer[K, V]):
     async def send_soon(
         self,
         topic: str,
-        value: V | None,
+        value: V_contra | None,
         *,
-        key: K | None = None,
+        key: K_contra | None = None,
         partition: int | None = None,
-        headers: Headers = (),
+        headers: GivenHeaders = (),
         timestamp: int | datetime | None = None,
         on_delivery: OnDelivery | None = None,
     ) -> Delivery:
         sent = self.interceptors.on_send(
-            ProducerRecord(topic, value, key, as_int(partition), headers, as_int(timestamp)),
+            ProducerRecord(
+                topic, value, key, as_int(partition), as_headers(headers), as_int(timestamp)
+            ),
             on_delivery,
         )
         record = sent.record
@@ -101,10 +105,10 @@ class InterceptedProducer(Producer[K, V]):
     async def _put_many(
         self,
         topic: str,
-        given_values: Iterable[V | None],
-        given_keys: Iterable[K | None] | None,
+        given_values: Iterable[V_contra | None],
+        given_keys: Iterable[K_contra | None] | None,
         partition: int | None,
-        headers: Iterable[Headers] | None,
+        headers: Iterable[GivenHeaders] | None,
         timestamps: Iterable[int | datetime] | int | None,
         timeout: float | None,
     ) -> ManyDelivery:
@@ -138,7 +142,7 @@ class InterceptedProducer(Producer[K, V]):
         return delivery
 
     def _read_columns(
-        self, topic: str, values: Iterable[V | None], keys: Iterable[K | None] | None
+        self, topic: str, values: Iterable[V_contra | None], keys: Iterable[K_contra | None] | None
     ) -> tuple[Sequence[Any], Sequence[Any] | None]:
         """Serialize nothing yet, because interceptors see the program's own values."""
         return self.serializers.read_unchanged(values, keys)
@@ -146,12 +150,12 @@ class InterceptedProducer(Producer[K, V]):
     def _intercept(
         self,
         topic: str,
-        given_values: Iterable[V | None],
-        given_keys: Iterable[K | None] | None,
+        given_values: Iterable[V_contra | None],
+        given_keys: Iterable[K_contra | None] | None,
         partition: int | None,
-        headers: Iterable[Headers] | None,
+        headers: Iterable[GivenHeaders] | None,
         timestamps: Iterable[int | datetime] | int | None,
-    ) -> list[Intercepted[K, V]]:
+    ) -> list[Intercepted[K_contra, V_contra]]:
         """Make records of the columns, and show them to the interceptors."""
         values, keys = self._read_columns(topic, given_values, given_keys)
         headers = None if headers is None else as_column(headers)
@@ -169,12 +173,14 @@ class InterceptedProducer(Producer[K, V]):
             strict=False,  # of the same length, or endless
         )
         return [
-            self.interceptors.on_send(ProducerRecord(topic, value, key, partition, header, time))
+            self.interceptors.on_send(
+                ProducerRecord(topic, value, key, partition, as_headers(header), time)
+            )
             for value, key, header, time in columns
         ]
 
     async def _fill(
-        self, chunk: RecordChunk, sent: Sequence[Intercepted[K, V]], timeout: float
+        self, chunk: RecordChunk, sent: Sequence[Intercepted[K_contra, V_contra]], timeout: float
     ) -> None:
         topic, records = chunk.topic, [one.record for one in sent]
         values, keys = [record.value for record in records], [record.key for record in records]

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any, Generic
 
 from pegel.cluster.client_info import ClientInfo
 from pegel.errors import PegelError
 from pegel.producer.batch import DeliveryWatcher, OnDelivery, call_back
-from pegel.producer.checks import check_timestamp, record_size
+from pegel.producer.checks import as_headers, check_timestamp, record_size
 from pegel.types import K, ProducerRecord, RecordMetadata, V
 
 _log = logging.getLogger("pegel.producer")
@@ -83,6 +84,7 @@ def _checked(new: ProducerRecord[K, V], old: ProducerRecord[K, V]) -> ProducerRe
     if new.topic != old.topic:
         raise ValueError(f"on_send cannot send a record for {old.topic} to {new.topic}")
     if new.headers is not old.headers:
+        new = replace(new, headers=as_headers(new.headers))
         record_size(None, None, new.headers)
     if new.timestamp is not None and new.timestamp != old.timestamp:
         check_timestamp(new.timestamp)

@@ -50,11 +50,15 @@ from pegel.producer.batch import (
     tell,
 )
 from pegel.producer.checks import (
+    as_bytes,
     as_column,
+    as_headers,
     check_columns,
     check_partition,
     check_timestamp,
     check_timestamps,
+    column_as_bytes,
+    column_as_headers,
     lacks_partition,
     record_size,
     record_sizes,
@@ -72,10 +76,10 @@ from pegel.runtime.arguments import as_timeout, created_by
 from pegel.runtime.integers import as_int
 from pegel.runtime.plurals import span
 from pegel.runtime.timeouts import time_limit, time_limit_at
-from pegel.types import Headers, K, RecordMetadata, SendResult, V
+from pegel.types import GivenHeaders, Headers, K_contra, RecordMetadata, SendResult, V_contra
 
 
-class Producer(Generic[K, V]):
+class Producer(Generic[K_contra, V_contra]):
     """Writes records; create one with ``AsyncClient.producer(...)``, use it with ``async with``.
 
     Records of one partition reach the log in the order of the calls. With acks="all" the producer
@@ -90,7 +94,7 @@ class Producer(Generic[K, V]):
         self,
         cluster: Cluster,
         options: ProducerOptions,
-        serializers: Serializers[K, V] | None = None,
+        serializers: Serializers[K_contra, V_contra] | None = None,
     ) -> None:
         self._cluster, self._options = cluster, options
         self.serializers = serializers or Serializers(None, None)
@@ -127,7 +131,7 @@ class Producer(Generic[K, V]):
         if not getattr(self, "_closed", True):
             unclosed.on_lost(self._sender)
 
-    async def __aenter__(self) -> Producer[K, V]:
+    async def __aenter__(self) -> Producer[K_contra, V_contra]:
         if self._transactor is not None:
             try:
                 await self._transactor.initialize()
@@ -147,18 +151,19 @@ class Producer(Generic[K, V]):
     async def send(
         self,
         topic: str,
-        value: V | None,
+        value: V_contra | None,
         *,
-        key: K | None = None,
+        key: K_contra | None = None,
         partition: int | None = None,
-        headers: Headers = (),
+        headers: GivenHeaders = (),
         timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
         """Write one record and wait until it is acknowledged.
 
         Args:
-            value: ``None`` is a tombstone: it deletes the key in a compacted topic.
+            value: ``None`` is a tombstone: it deletes the key in a compacted topic. Text in keys,
+                values and headers is written as UTF-8.
             partition: by default, chosen by the key's hash, or evenly if there is no key.
             timestamp: a datetime, or milliseconds since the epoch; by default, now.
             timeout: seconds to wait; by default, the producer's ``delivery_timeout``. The record
@@ -181,8 +186,9 @@ class Producer(Generic[K, V]):
         key_data: Any = key
         if self._converts:
             data, key_data = self.serializers.record(topic, value, key)
-        size = record_size(data, key_data, headers)
-        record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
+        data, key_data = as_bytes("value", data), as_bytes("key", key_data)
+        record = SerializedRecord(topic, data, key_data, partition, as_headers(headers), timestamp)
+        size = record_size(data, key_data, record.headers)
         place = self._put_now(record, size) or await self._put_later(record, size, ends)
         return await self._send(place, ends, timeout)
 
@@ -200,11 +206,11 @@ class Producer(Generic[K, V]):
     async def send_soon(
         self,
         topic: str,
-        value: V | None,
+        value: V_contra | None,
         *,
-        key: K | None = None,
+        key: K_contra | None = None,
         partition: int | None = None,
-        headers: Headers = (),
+        headers: GivenHeaders = (),
         timestamp: int | datetime | None = None,
         on_delivery: OnDelivery | None = None,
     ) -> Delivery:
@@ -243,8 +249,9 @@ class Producer(Generic[K, V]):
             partition = as_int(partition)
         if timestamp is not None:
             timestamp = check_timestamp(timestamp)
-        size = record_size(data, key_data, headers)
-        record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
+        data, key_data = as_bytes("value", data), as_bytes("key", key_data)
+        record = SerializedRecord(topic, data, key_data, partition, as_headers(headers), timestamp)
+        size = record_size(data, key_data, record.headers)
         place = self._put_now(record, size)
         queue, batch, index = place or await self._put_later(record, size, None)
         delivery = deliver(batch, index)
@@ -264,8 +271,8 @@ class Producer(Generic[K, V]):
     async def _find_serializers(
         self,
         topic: str,
-        values: Iterable[V | None],
-        keys: Iterable[K | None],
+        values: Iterable[V_contra | None],
+        keys: Iterable[K_contra | None],
         timeout: float | None,
     ) -> None:
         """Wait until the records can be serialized without blocking; calls keep their order."""
@@ -316,11 +323,11 @@ class Producer(Generic[K, V]):
     async def send_many(
         self,
         topic: str,
-        values: Iterable[V | None],
+        values: Iterable[V_contra | None],
         *,
-        keys: Iterable[K | None] | None = None,
+        keys: Iterable[K_contra | None] | None = None,
         partition: int | None = None,
-        headers: Iterable[Headers] | None = None,
+        headers: Iterable[GivenHeaders] | None = None,
         timestamps: Iterable[int | datetime] | int | None = None,
         timeout: float | None = None,
     ) -> SendResult:
@@ -357,11 +364,11 @@ class Producer(Generic[K, V]):
     async def send_many_soon(
         self,
         topic: str,
-        values: Iterable[V | None],
+        values: Iterable[V_contra | None],
         *,
-        keys: Iterable[K | None] | None = None,
+        keys: Iterable[K_contra | None] | None = None,
         partition: int | None = None,
-        headers: Iterable[Headers] | None = None,
+        headers: Iterable[GivenHeaders] | None = None,
         timestamps: Iterable[int | datetime] | int | None = None,
     ) -> ManyDelivery:
         """Queue many records without waiting for them; the result reports the outcome."""
@@ -378,10 +385,10 @@ class Producer(Generic[K, V]):
     async def _put_many(
         self,
         topic: str,
-        given_values: Iterable[V | None],
-        given_keys: Iterable[K | None] | None,
+        given_values: Iterable[V_contra | None],
+        given_keys: Iterable[K_contra | None] | None,
         partition: int | None,
-        headers: Iterable[Headers] | None,
+        headers: Iterable[GivenHeaders] | None,
         timestamps: Iterable[int | datetime] | int | None,
         timeout: float | None,
     ) -> ManyDelivery:
@@ -432,7 +439,7 @@ class Producer(Generic[K, V]):
         return delivery
 
     def _read_columns(
-        self, topic: str, values: Iterable[V | None], keys: Iterable[K | None] | None
+        self, topic: str, values: Iterable[V_contra | None], keys: Iterable[K_contra | None] | None
     ) -> tuple[Sequence[Any], Sequence[Any] | None]:
         """See ``Serializers.read``. The synchronous client calls this first, in its caller."""
         return self.serializers.read(topic, values, keys)
@@ -442,7 +449,7 @@ class Producer(Generic[K, V]):
         topic: str,
         values: Sequence[Any],
         keys: Sequence[Any] | None,
-        headers: Sequence[Headers] | None,
+        headers: Sequence[GivenHeaders] | None,
         timestamps: Sequence[int | datetime] | int,
         *,
         converts: bool,
@@ -452,6 +459,7 @@ class Producer(Generic[K, V]):
         sizes = array("q")
         data: list[bytes | None] = []
         key_data: list[bytes | None] = []
+        pairs: list[Headers] = []
         times: list[int] = []
         for start in range(0, len(values), AT_ONCE):
             some = await pause_before(start)
@@ -460,17 +468,19 @@ class Producer(Generic[K, V]):
                 some_values, some_keys = self.serializers.columns(
                     topic, some_values, some_keys, start
                 )
-                data += some_values
-                key_data += some_keys or ()
-            sizes.fromlist(
-                record_sizes(some_values, some_keys, None if headers is None else headers[some])
-            )
+            some_values = column_as_bytes("value", some_values)
+            some_keys = None if some_keys is None else column_as_bytes("key", some_keys)
+            some_headers = None if headers is None else column_as_headers(headers[some])
+            sizes.fromlist(record_sizes(some_values, some_keys, some_headers))
+            data += some_values
+            key_data += some_keys or ()
+            pairs += some_headers or ()
             if not isinstance(timestamps, int):
                 times += check_timestamps(timestamps[some])
         return Columns(
-            data or values,
-            key_data or keys,
-            headers,
+            data,
+            key_data or None,
+            pairs or None,
             timestamps if isinstance(timestamps, int) else times,
             sizes,
         )

@@ -16,7 +16,7 @@ from pegel.producer.batch import (
     ProducerBatch,
     deliver,
 )
-from pegel.producer.checks import check_timestamps, record_sizes
+from pegel.producer.checks import check_timestamps, column_as_bytes, record_sizes
 from pegel.producer.columns import Columns
 from pegel.producer.headers import frozen
 from pegel.producer.losses import Loss
@@ -126,9 +126,9 @@ class RecordChunk:
         timestamps: Sequence[int | datetime | None],
     ) -> None:
         """In place of ``add`` and ``close``: all records at once. Raises as ``record_sizes``."""
-        self.values = list(values)
+        self.values = list(column_as_bytes("value", values))
         if keys is not None and any(key is not None for key in keys):
-            self.keys = list(keys)
+            self.keys = list(column_as_bytes("key", keys))
         if any(partition is not None for partition in partitions):
             self.partitions = list(partitions)
         if any(headers):

@@ -27,10 +27,10 @@ class TopicSerializer(ABC, Generic[T]):
         """
 
 
-Serializer = Callable[[T], bytes] | TopicSerializer[T]
+Serializer = Callable[[T], bytes | str] | TopicSerializer[T]
 
 
-_Function = Callable[[Any], bytes] | None
+_Function = Callable[[Any], bytes | str] | None
 # Functions are cached for at most this many topics, since names come from users and may be wrong.
 _TOPICS_MAX = 10_000
 
@@ -77,8 +77,8 @@ class Serializers(Generic[K, V]):
         self.are_needed = key is not None or value is not None
         self.depend_on_topics = any(isinstance(each, TopicSerializer) for each in (key, value))
 
-    # The results are bytes or None as long as the user's functions keep their word; the producer
-    # checks that, as it does for bytes that come from the user.
+    # The results are bytes, text or None as long as the user's functions keep their word; the
+    # producer checks that, as it does for bytes that come from the user.
 
     def record(self, topic: str, value: V | None, key: K | None) -> tuple[Any, Any]:
         """Value and key as bytes. Raises whatever the user's functions raise."""
@@ -190,12 +190,10 @@ def _function(serializer: Serializer[Any] | None, topic: str, field: Field) -> _
     return serializer
 
 
-def _column(
-    topic: str, what: str, column: Iterable[Any], convert: Callable[[Any], bytes] | None, first: int
-) -> Any:
+def _column(topic: str, what: str, column: Iterable[Any], convert: _Function, first: int) -> Any:
     if convert is None:
         return column
-    found: list[bytes | None] = []
+    found: list[bytes | str | None] = []
     for each in column:
         try:
             found.append(None if each is None else convert(each))

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable
+from dataclasses import fields, is_dataclass
+from datetime import date, time
 from typing import Any
+from uuid import UUID
 
 import msgpack
 
@@ -13,14 +16,33 @@ import msgpack
 _OTHER_KEYS_MAX = 4096
 
 
+def _for_json(value: object) -> object:
+    from decimal import Decimal  # Most programs never need this module.
+
+    if is_dataclass(value) and not isinstance(value, type):
+        return {field.name: getattr(value, field.name) for field in fields(value)}
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, Decimal | UUID):
+        return str(value)
+    raise TypeError(f"JSON cannot represent a {type(value).__name__}")
+
+
+_JSON = json.JSONEncoder(
+    ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_for_json
+)
+
+
 def to_json(value: object) -> bytes:
     """Serialize a value as compact JSON in UTF-8.
+
+    A dataclass becomes an object. A date or time becomes text in ISO 8601. A ``UUID`` becomes text,
+    and so does a ``Decimal``, since readers would round a number.
 
     Raises:
         TypeError, ValueError: JSON cannot represent the value; that includes infinity and NaN.
     """
-    text = json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
-    return text.encode()
+    return _JSON.encode(value).encode()
 
 
 def from_json(data: bytes) -> Any:

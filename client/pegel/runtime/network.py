@@ -6,6 +6,7 @@ import asyncio
 import errno
 import ipaddress
 import logging
+import os
 import socket
 import struct
 import sys
@@ -283,15 +284,31 @@ async def resolve(host: str, port: int) -> list[Address]:
 
 
 async def _connect(address: Address) -> socket.socket:
-    """Connect a socket. Raises OSError."""
+    """Connect a socket. Raises OSError.
+
+    uvloop's ``sock_connect`` starts libuv's threads, and aborts the process if it cannot.
+    """
     sock = socket.socket(address.family, socket.SOCK_STREAM)
     try:
         sock.setblocking(False)
-        await asyncio.get_running_loop().sock_connect(sock, address.place)
+        if (error := sock.connect_ex(address.place)) == errno.EINPROGRESS:
+            await _until_writable(sock)
+            error = sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
+        if error:
+            raise OSError(error, os.strerror(error))
     except BaseException:
         sock.close()
         raise
     return sock
+
+
+async def _until_writable(sock: socket.socket) -> None:
+    loop, is_writable = asyncio.get_running_loop(), asyncio.Event()
+    loop.add_writer(sock.fileno(), is_writable.set)
+    try:
+        await is_writable.wait()
+    finally:
+        loop.remove_writer(sock.fileno())
 
 
 _ABSENT = (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT, errno.EPROTONOSUPPORT)

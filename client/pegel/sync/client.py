@@ -29,6 +29,7 @@ from pegel.config import (
 )
 from pegel.consumer.group.hooks import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
+from pegel.other_clients import names_our_arguments
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer
 from pegel.runtime.arguments import check_number
@@ -41,7 +42,16 @@ from pegel.sync.consumer import Consumer
 from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal
 from pegel.sync.producer import Producer
-from pegel.types import Headers, K, RecordMetadata, SendResult, TopicPartition, V
+from pegel.types import (
+    GivenHeaders,
+    K,
+    K_contra,
+    RecordMetadata,
+    SendResult,
+    TopicPartition,
+    V,
+    V_contra,
+)
 
 
 class Client:
@@ -50,9 +60,10 @@ class Client:
     Names, types and behaviour are those of ``pegel.client.AsyncClient``.
     """
 
+    @names_our_arguments
     def __init__(
         self,
-        bootstrap: str | Sequence[str] = "localhost:9092",
+        bootstrap: str | Sequence[str] = "$PEGEL_BOOTSTRAP",
         *,
         credentials: Credentials | None = None,
         tls: bool | str | Tls | None = None,
@@ -103,6 +114,7 @@ class Client:
             return
         self._portal.call_last(self._inner.close(timeout))
 
+    @names_our_arguments
     def create_topic(
         self,
         name: str,
@@ -132,11 +144,11 @@ class Client:
     def send(
         self,
         topic: str,
-        value: bytes | None,
+        value: bytes | str | None,
         *,
-        key: bytes | None = None,
+        key: bytes | str | None = None,
         partition: int | None = None,
-        headers: Headers = (),
+        headers: GivenHeaders = (),
         timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
@@ -156,11 +168,11 @@ class Client:
     def send_many(
         self,
         topic: str,
-        values: Iterable[bytes | None],
+        values: Iterable[bytes | str | None],
         *,
-        keys: Iterable[bytes | None] | None = None,
+        keys: Iterable[bytes | str | None] | None = None,
         partition: int | None = None,
-        headers: Iterable[Headers] | None = None,
+        headers: Iterable[GivenHeaders] | None = None,
         timestamps: Iterable[int | datetime] | int | None = None,
         timeout: float | None = None,
     ) -> SendResult:
@@ -177,6 +189,7 @@ class Client:
             )
         )
 
+    @names_our_arguments
     def producer(
         self,
         *,
@@ -191,12 +204,12 @@ class Client:
         partitioner: Partitioner = "murmur2",
         transactional_id: str | None = None,
         transaction_timeout: float = 60.0,
-        key_serializer: Serializer[K] | None = None,
-        value_serializer: Serializer[V] | None = None,
-        interceptors: Sequence[ProducerInterceptor[K, V]] | tuple[()] = (),
+        key_serializer: Serializer[K_contra] | None = None,
+        value_serializer: Serializer[V_contra] | None = None,
+        interceptors: Sequence[ProducerInterceptor[K_contra, V_contra]] | tuple[()] = (),
         max_in_flight: int = 5,
         request_bytes: int = 4 * 1024 * 1024,
-    ) -> Producer[K, V]:
+    ) -> Producer[K_contra, V_contra]:
         """Create a producer with its own settings (see ``ProducerOptions``).
 
         With a ``transactional_id`` the producer writes in transactions; see
@@ -230,6 +243,7 @@ class Client:
             ),
         )
 
+    @names_our_arguments
     def consumer(
         self,
         *topics: str | re.Pattern[str],
@@ -257,6 +271,7 @@ class Client:
         interceptors: Sequence[ConsumerInterceptor[K, V]] | tuple[()] = (),
         min_bytes: int = 1,
         fetch_bytes: int = 16 * 1024 * 1024,
+        wait_for_topic: bool = False,
     ) -> Consumer[K, V]:
         """Create a consumer of ``topics`` or of ``partitions``; see ``ConsumerOptions``.
 
@@ -315,6 +330,7 @@ class Client:
                 interceptors=collected(interceptors),
                 min_bytes=min_bytes,
                 fetch_bytes=fetch_bytes,
+                wait_for_topic=wait_for_topic,
             ),
         )
 

@@ -19,20 +19,20 @@ from pegel.sync.iterables import collected
 from pegel.sync.portal import Pending, PendingCall, Portal
 from pegel.sync.send_buffer import send_buffer
 from pegel.sync.transaction import Transaction
-from pegel.types import Headers, K, RecordMetadata, SendResult, V
+from pegel.types import GivenHeaders, K_contra, RecordMetadata, SendResult, V_contra
 
 
-class Producer(Generic[K, V]):
+class Producer(Generic[K_contra, V_contra]):
     """Writes records without asyncio, from any thread.
 
     Names, types and behaviour are those of ``pegel.producer.producer.Producer``.
     """
 
     @created_by('pegel.Client("host:9092").producer()', first=Portal)
-    def __init__(self, portal: Portal, inner: AsyncProducer[K, V]) -> None:
+    def __init__(self, portal: Portal, inner: AsyncProducer[K_contra, V_contra]) -> None:
         self._portal, self._inner = send_buffer(portal, inner), inner
 
-    def __enter__(self) -> Producer[K, V]:
+    def __enter__(self) -> Producer[K_contra, V_contra]:
         self._portal.call(self._inner.__aenter__())
         return self
 
@@ -48,18 +48,19 @@ class Producer(Generic[K, V]):
     def send(
         self,
         topic: str,
-        value: V | None,
+        value: V_contra | None,
         *,
-        key: K | None = None,
+        key: K_contra | None = None,
         partition: int | None = None,
-        headers: Headers = (),
+        headers: GivenHeaders = (),
         timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
         """Write one record and wait until it is acknowledged.
 
         Args:
-            value: ``None`` is a tombstone: it deletes the key in a compacted topic.
+            value: ``None`` is a tombstone: it deletes the key in a compacted topic. Text in keys,
+                values and headers is written as UTF-8.
             partition: by default, chosen by the key's hash, or evenly if there is no key.
             timestamp: a datetime, or milliseconds since the epoch; by default, now.
             timeout: seconds to wait; by default, the producer's ``delivery_timeout``. The record
@@ -86,11 +87,11 @@ class Producer(Generic[K, V]):
     def send_soon(
         self,
         topic: str,
-        value: V | None,
+        value: V_contra | None,
         *,
-        key: K | None = None,
+        key: K_contra | None = None,
         partition: int | None = None,
-        headers: Headers = (),
+        headers: GivenHeaders = (),
         timestamp: int | datetime | None = None,
         on_delivery: OnDelivery | None = None,
     ) -> Pending[RecordMetadata]:
@@ -126,11 +127,11 @@ class Producer(Generic[K, V]):
     def send_many(
         self,
         topic: str,
-        values: Iterable[V | None],
+        values: Iterable[V_contra | None],
         *,
-        keys: Iterable[K | None] | None = None,
+        keys: Iterable[K_contra | None] | None = None,
         partition: int | None = None,
-        headers: Iterable[Headers] | None = None,
+        headers: Iterable[GivenHeaders] | None = None,
         timestamps: Iterable[int | datetime] | int | None = None,
         timeout: float | None = None,
     ) -> SendResult:
@@ -160,11 +161,11 @@ class Producer(Generic[K, V]):
     def send_many_soon(
         self,
         topic: str,
-        values: Iterable[V | None],
+        values: Iterable[V_contra | None],
         *,
-        keys: Iterable[K | None] | None = None,
+        keys: Iterable[K_contra | None] | None = None,
         partition: int | None = None,
-        headers: Iterable[Headers] | None = None,
+        headers: Iterable[GivenHeaders] | None = None,
         timestamps: Iterable[int | datetime] | int | None = None,
     ) -> Pending[SendResult]:
         """Queue many records without waiting for them; the result reports the outcome."""

@@ -20,7 +20,13 @@ from typing import Any, TypeVar, cast
 from pegel.cluster.cancelled_tasks import on_cancelled
 from pegel.errors import BufferFullError, ClosedError, PegelError, RequestTimeoutError
 from pegel.producer.batch import OnDelivery
-from pegel.producer.checks import check_timestamp, lacks_partition, record_size
+from pegel.producer.checks import (
+    as_bytes,
+    as_headers,
+    check_timestamp,
+    lacks_partition,
+    record_size,
+)
 from pegel.producer.intercepted import InterceptedProducer
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
@@ -32,7 +38,7 @@ from pegel.sync.open_chunks import OpenChunks
 from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller, Pending, Portal
 from pegel.sync.reentry import held_check, reentry_error
-from pegel.types import Headers, ProducerRecord, RecordMetadata, check_partition_number
+from pegel.types import GivenHeaders, ProducerRecord, RecordMetadata, check_partition_number
 
 T = TypeVar("T")
 
@@ -189,7 +195,7 @@ class SendBuffer(Caller):
         value: Any,
         key: Any,
         partition: int | None,
-        headers: Headers,
+        headers: GivenHeaders,
         timestamp: int | datetime | None,
         on_delivery: OnDelivery | None,
     ) -> Pending[RecordMetadata]:
@@ -216,7 +222,7 @@ class SendBuffer(Caller):
         value: Any,
         key: Any,
         partition: int | None,
-        headers: Headers,
+        headers: GivenHeaders,
         timestamp: int | datetime | None,
         on_delivery: OnDelivery | None,
     ) -> Pending[RecordMetadata]:
@@ -227,6 +233,7 @@ class SendBuffer(Caller):
             partition = as_int(partition)
         if timestamp is not None:
             timestamp = check_timestamp(timestamp)
+        value, key, headers = as_bytes("value", value), as_bytes("key", key), as_headers(headers)
         size = record_size(value, key, headers)
         if partition is not None:
             check_partition_number(partition)
@@ -382,12 +389,14 @@ class InterceptedSendBuffer(SendBuffer):
         value: Any,
         key: Any,
         partition: int | None,
-        headers: Headers,
+        headers: GivenHeaders,
         timestamp: int | datetime | None,
         on_delivery: OnDelivery | None,
     ) -> Pending[RecordMetadata]:
         sent = self._interceptors.on_send(
-            ProducerRecord(topic, value, key, as_int(partition), headers, as_int(timestamp)),
+            ProducerRecord(
+                topic, value, key, as_int(partition), as_headers(headers), as_int(timestamp)
+            ),
             on_delivery,
         )
         record = sent.record

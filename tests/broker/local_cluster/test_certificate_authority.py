@@ -14,6 +14,13 @@ from pegel.runtime.certificates import certificates_in, present, trust
 from pegel.security.x509 import read_certificate
 from pegel_broker.local_cluster.certificate_authority import certify, make_authority
 from pegel_broker.local_cluster.up import _tell_dropped
+from pegel_broker.security.certificate_authority import new_authority
+
+
+def test_a_long_name_with_umlauts_is_cut_to_its_limit_in_bytes() -> None:
+    pytest.importorskip("cryptography")
+    (certificate,) = certificates_in(new_authority("a" + "ü" * 64)[0])
+    assert ("a" + "ü" * 31).encode() in ssl.PEM_cert_to_DER_cert(certificate)
 
 
 def test_node_certificates_are_signed_by_the_authority(tmp_path: Path) -> None:

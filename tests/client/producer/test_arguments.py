@@ -117,8 +117,7 @@ async def test_values_that_are_no_list_are_refused(values: Any) -> None:
 @pytest.mark.parametrize(
     ("headers", "message"),
     [
-        ({"name": b"value"}, "headers must be a list of pairs .* not dict; for a dict, give"),
-        (iter([("name", b"value")]), "headers must be a list of pairs"),
+        (iter([("name", b"value")]), "headers must be a dict or a list of pairs"),
         ([("name",)], "a header must be a pair"),
         (["ab"], "a header must be a pair"),
         ([5], "a header must be a pair"),

@@ -129,7 +129,7 @@ async def test_later_calls_do_not_overtake_long_columns(is_known: bool) -> None:
             asyncio.create_task(producer.send_many("t", [b"%d" % n] * size, keys=[b"k"] * size))
             for n, size in enumerate([6_000, 1, 5_500, 2])
         ]
-        wrong = producer.send_many("t", [b""] * 5_500 + [""], keys=[b"k"] * 5_501)  # type: ignore[list-item]
+        wrong = producer.send_many("t", [b""] * 5_500 + [0], keys=[b"k"] * 5_501)  # type: ignore[list-item]
         calls.append(asyncio.create_task(wrong))
         await asyncio.sleep(0)
         calls[2].cancel()
@@ -619,10 +619,10 @@ async def test_errors_of_the_caller() -> None:
     async with connected() as (_, client):
         with pytest.raises(TopicNotFoundError, match="pegel topics create"):
             await client.send("nope", b"v")
-        with pytest.raises(TypeError, match="encode"):
-            await client.send("t", "text")  # type: ignore[arg-type]
-        with pytest.raises(TypeError, match="encode"):
-            await client.send_many("t", [b"v", "text"])  # type: ignore[list-item]
+        with pytest.raises(TypeError, match="bytes or text"):
+            await client.send("t", 1)  # type: ignore[arg-type]
+        with pytest.raises(TypeError, match="bytes or text"):
+            await client.send_many("t", [b"v", 1])  # type: ignore[list-item]
         with pytest.raises(ValueError, match="1 values, but 0 keys"):
             await client.send_many("t", [b"v"], keys=[])
         with pytest.raises(ValueError, match="has only partition 0, not 5"):

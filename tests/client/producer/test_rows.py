@@ -128,10 +128,10 @@ async def test_a_row_ends_with_its_producer_and_with_what_no_record_holds() -> N
             for _ in range(10):
                 await producer.send_soon("t", b"v")
                 await producer.send_soon("t", b"v", key=b"k")
-            with pytest.raises(TypeError, match="encode"):
-                await producer.send_soon("t", "v")  # type: ignore[arg-type]
-            with pytest.raises(TypeError, match="encode"):
-                await producer.send_soon("t", b"v", key="k")  # type: ignore[arg-type]
+            with pytest.raises(TypeError, match="bytes or text"):
+                await producer.send_soon("t", 1)  # type: ignore[arg-type]
+            with pytest.raises(TypeError, match="bytes or text"):
+                await producer.send_soon("t", b"v", key=1)  # type: ignore[arg-type]
             for partition in (True, 1.0):
                 with pytest.raises(TypeError, match="partition"):
                     await producer.send_soon("t", b"v", partition=partition)

@@ -9,7 +9,7 @@ import pytest
 from tests.client.producer.harness import connected, values_in
 
 IMPOSSIBLE = [
-    ({"headers": [("h", "text")]}, TypeError, "header's value must be bytes, not str; encode text"),
+    ({"headers": {"h": 1}}, TypeError, "header's value must be bytes or text, not int"),
     ({"headers": [(b"h", b"1")]}, TypeError, "name of a header must be text, not bytes"),
     ({"headers": [("\ud800", b"1")]}, UnicodeEncodeError, "surrogates not allowed"),
     ({"headers": [("h", b"1", b"2")]}, TypeError, "a header must be a pair"),

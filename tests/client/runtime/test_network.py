@@ -235,3 +235,16 @@ def test_retransmissions_are_read_correctly_under_qemu(retransmits, expected) ->
 
     transport = Mock(get_extra_info=lambda name: Mock(getsockopt=getsockopt))
     assert is_unheard(transport) is expected
+
+
+async def test_connecting_to_a_name_does_without_the_threads_of_libuv(monkeypatch):
+    """Near the limit for threads, libuv aborts the process."""
+    loop = asyncio.get_running_loop()
+    monkeypatch.setattr(loop, "sock_connect", None)
+    monkeypatch.setattr(loop, "getaddrinfo", None)
+    with closing(await RealNetwork().listen(asyncio.Protocol, "127.0.0.1", 0)) as listener:
+        transport, _ = await RealNetwork().connect(
+            asyncio.Protocol, "localhost", listener.address[1]
+        )
+        assert transport.get_extra_info("peername") == listener.address
+        transport.abort()

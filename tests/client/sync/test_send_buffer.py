@@ -115,8 +115,8 @@ def test_mistakes_are_errors_of_the_call_itself() -> None:
         producer = client.producer()
         with producer:
             producer.send("t", b"")
-            with pytest.raises(TypeError, match="bytes, not str"):
-                producer.send_soon("t", "text")  # type: ignore[arg-type]
+            with pytest.raises(TypeError, match="bytes or text, not float"):
+                producer.send_soon("t", 1.5)  # type: ignore[arg-type]
             with pytest.raises(TypeError, match="key must be bytes"):
                 producer.send_soon("t", b"", key=1)  # type: ignore[arg-type]
             with pytest.raises(ValueError, match="partition"):

@@ -14,12 +14,15 @@ import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from itertools import islice
 from textwrap import shorten
 from traceback import clear_frames
 from types import FrameType
 from typing import Any, TypeVar, cast
 
+from pegel.runtime.callbacks import ignore
 from pegel.runtime.plurals import span
+from pegel.sync.portal import Portal
 from pegel.testing.suite import real_time
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
@@ -35,6 +38,7 @@ _CLIENTS = {
     "aiokafka", "avro", "confluent_kafka", "faust", "faststream", "kafka", "pegel", "_pytest",
     "pluggy", "pytest",
 }  # fmt: skip
+_READS = {"__iter__", "__next__", "batches", "next_batch", "next_batches"}
 _COROUTINES = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
 
@@ -85,6 +89,21 @@ class _Run:
         into = frame.f_back if event == "return" else frame
         if event != "c_exception" and into is not None and _is_program(into):
             raise self.ending
+        if (
+            event in {"c_call", "c_return"}
+            and isinstance(self.ending, Stopped)
+            and _awaits_records(frame)
+        ):
+            raise self.ending
+
+
+def _awaits_records(frame: FrameType) -> bool:
+    """Whether Pegel's client only waits for the program's next record or job in this frame."""
+    if frame.f_code is not Portal._wait.__code__:
+        return False
+    while frame.f_back is not None and _package(frame.f_back) == "pegel":
+        frame = frame.f_back
+    return frame.f_code.co_name in _READS and frame.f_back is not None and _is_program(frame.f_back)
 
 
 def _is_program(frame: FrameType) -> bool:
@@ -152,6 +171,13 @@ def _wake(thread: int) -> None:
             with condition:
                 condition.notify_all()
             return
+
+
+def _wake_reader(thread: int) -> None:
+    """Let a thread that waits for Pegel's client look up, so that its profile function runs."""
+    for frame in islice(_frames(thread), 1):
+        if _awaits_records(frame):
+            frame.f_locals["inbox"].put(ignore)
 
 
 def _interrupt(thread: int) -> None:
@@ -388,6 +414,7 @@ class Service:
         self._stopping = True
         thread = self._thread.ident or 0
         self._programs.stop(thread)
+        _wake_reader(thread)
         self._thread.join(_POLITE_SECONDS / 10)
         if self._thread.is_alive():
             _wake(thread)

@@ -16,8 +16,11 @@ from types import FunctionType
 
 import pytest
 
+import pegel
+from dev.support.waiting import wait_until
 from pegel.testing.suite import programs as module
 from pegel.testing.suite.programs import NotAwaitedError, Programs, Service
+from tests.client.sync.served import served
 
 
 class Subject:
@@ -270,3 +273,24 @@ def test_a_program_that_hangs_in_c_code_does_not_freeze_the_next_one(
         with subject.programs.running(has_run.set, (), 0):
             assert has_run.wait(20)
     hanging.join()
+
+
+def test_a_consumer_that_waits_for_records_ends_without_force(subject, monkeypatch):
+    monkeypatch.setattr(module, "_POLITE_SECONDS", 600.0)
+    monkeypatch.setattr(module, "_interrupt", None)
+    ended = []
+
+    def service(bootstrap):
+        with pegel.Client(bootstrap) as client, client.consumer("t") as consumer:
+            try:
+                list(consumer)
+            except KeyboardInterrupt:
+                ended.append(client.create_topic("after"))
+
+    with served() as cluster:
+        cluster.add_topic("t", partitions=1)
+        with subject.programs.running(service, [cluster.bootstrap], 0) as running:
+            thread = running._thread.ident
+            wait_until(lambda: module._awaits_records(sys._current_frames()[thread]))
+        assert ended
+        assert "after" in cluster.topics
