@@ -135,7 +135,7 @@ async def test_a_row_ends_with_its_producer_and_with_what_no_record_holds() -> N
             for partition in (True, 1.0):
                 with pytest.raises(TypeError, match="partition"):
                     await producer.send_soon("t", b"v", partition=partition)
-            for headers in ({"h": b""}, [("h", "text")], [(b"h", b"")], [("h",)]):
+            for headers in ({"h": 1}, [("h", 1)], [(b"h", b"")], [("h",)]):
                 with pytest.raises(TypeError, match="header"):
                     await producer.send_soon("t", b"v", headers=headers)
             await producer.close()
