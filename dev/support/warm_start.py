@@ -173,10 +173,12 @@ def _preload() -> None:
     from pegel.protocol.api_keys import APIS, ApiKey
     from pegel.protocol.compiler import struct_codec
     from pegel.protocol.messages import REQUESTS, RESPONSES
+    from pegel_tools.cli.main import BUILT_IN
     from pegel_tools.cli.shared import group
 
     group.entry_points = find = cache(entry_points)  # type: ignore[attr-defined]
-    for module in (*(point.module for point in find(group="pegel.commands")), *_LATE):
+    added = (point.module for point in find(group="pegel.commands"))
+    for module in (*BUILT_IN.values(), *added, *_LATE):
         import_module(module)
     for key in (ApiKey[name] for name in _COMMON_APIS):
         for messages in REQUESTS, RESPONSES:

@@ -88,6 +88,7 @@ def test_commands_are_accepted_as_written(
         (tmp_path / "pegel-data" / f"node-{node}" / "server.properties").write_text("")
     (tmp_path / "alice.password").write_text("secret\n")
     (tmp_path / "mirror.toml").write_text("")
+    (tmp_path / "topics.toml").write_text("")
     (tmp_path / "shipping.csv").write_text("")
     (tmp_path / "orders.jsonl").write_text("")
     (tmp_path / "producer.properties").write_text("")

@@ -14,6 +14,7 @@ from pegel.runtime.parsing.pairs import split_setting
 from pegel_bench.shared.lines import progress_lines
 from pegel_bench.shared.options import INTERRUPTED, OutputFile, write_results
 from pegel_tools.cli.shared.options import once_each
+from pegel_tools.cli.shared.setting_values import plain_number
 from pegel_tools.cli.shared.value_types import Directory
 
 
@@ -21,7 +22,8 @@ def _pairs(
     _context: click.Context, option: click.Parameter, texts: tuple[str, ...]
 ) -> dict[str, str]:
     try:
-        return once_each(map(split_setting, texts), option.opts[0])
+        pairs = ((key, plain_number(key, value)) for key, value in map(split_setting, texts))
+        return once_each(pairs, option.opts[0])
     except ValueError as error:
         raise click.BadParameter(str(error)) from None
 

@@ -96,7 +96,7 @@ def _setting(field: str) -> tuple[str, str]:
     if key not in TOPIC_CONFIGS:
         raise NotationError(f"unknown topic setting {key!r:.80}{meant_topic_setting(key)}")
     if (number := without_unit(key, value)) is not None:
-        raise NotationError(f"the unit is in the name of the setting: write {key}={number}")
+        return key, str(number)
     if value.startswith("[") and value.endswith("]"):
         value = value[1:-1]
     return key, value

@@ -14,7 +14,6 @@ import click
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.parsing.addresses import write_address
 from pegel_broker.local_cluster.certificate_authority import certify
-from pegel_broker.local_cluster.directory_lock import NODE_LOCK, runs
 from pegel_broker.local_cluster.exit_reason import last_logged_reason
 from pegel_broker.local_cluster.kept_settings import with_kept_settings
 from pegel_broker.local_cluster.layout import (
@@ -31,6 +30,7 @@ from pegel_broker.local_cluster.layout import (
     write_durably,
 )
 from pegel_broker.local_cluster.raft_files import was_heard_of
+from pegel_tools.cli.shared.directory_lock import NODE_LOCK, runs
 from pegel_tools.cli.shared.value_types import Directory
 from pegel_tools.health.local_nodes import how_to_vote
 

@@ -19,9 +19,9 @@ from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.plurals import counted
 from pegel.runtime.secret_settings import holds_secret
 from pegel.runtime.untrusted_text import decode_text
-from pegel_broker.local_cluster.directory_lock import NODE_LOCK, holder, last_holder
 from pegel_broker.local_cluster.raft_files import has_entries, was_heard_of
 from pegel_broker.membership.local_nodes import joined_controllers, removed_brokers
+from pegel_tools.cli.shared.directory_lock import NODE_LOCK, holder, last_holder
 
 FIRST_PORT, LAST_PORT = 9092, 65_535
 _REMOTE_OFFSET = 10_000

@@ -15,10 +15,10 @@ from pegel.runtime.clock import RealClock
 from pegel.runtime.disk import File, LockedError, RealDisk, RealFile
 from pegel.runtime.parsing import properties_file
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
-from pegel_broker.local_cluster.directory_lock import NODE_LOCK
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
 from pegel_broker.membership.known_controllers import CONFIGURED_FILE, read_controllers
 from pegel_broker.node.server_command import read_config
+from pegel_tools.cli.shared.directory_lock import NODE_LOCK
 from pegel_tools.cli.shared.value_types import Directory
 from pegel_tools.cli.shared.vocabulary import preview_options
 

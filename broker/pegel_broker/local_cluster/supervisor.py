@@ -28,12 +28,6 @@ from pegel_broker.extension.cluster_page import (
     NodeCommand,
 )
 from pegel_broker.local_cluster import ready_message
-from pegel_broker.local_cluster.directory_lock import (
-    NODE_LOCK,
-    holder,
-    last_holder,
-    others,
-)
 from pegel_broker.local_cluster.exit_reason import last_logged_reason
 from pegel_broker.local_cluster.layout import (
     ADMIN,
@@ -43,6 +37,13 @@ from pegel_broker.local_cluster.layout import (
 )
 from pegel_broker.membership.local_nodes import removed_brokers
 from pegel_broker.node.isolation import CUT, IS_POSSIBLE, JOIN
+from pegel_tools.cli.shared.directory_lock import (
+    NODE_LOCK,
+    holder,
+    is_asked_to_stop,
+    last_holder,
+    others,
+)
 
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig
@@ -58,8 +59,9 @@ START_NOTICE = STOP_NOTICE = 3.0
 # Further signals within this time belong to the same Ctrl-C: some programs forward it, although the
 # whole group gets it anyway.
 SAME_SIGNAL = 0.5
-# Seconds between checks of nodes that were restarted separately, whose exit sends no signal here.
-SUCCESSOR_CHECK = 1.0
+# Seconds between checks for what sends no signal here: `pegel down`, and the exit of nodes that
+# were restarted separately.
+CHECK_INTERVAL = 0.25
 
 
 # The signal for each command, and the resulting state of the node.
@@ -246,7 +248,7 @@ class Supervisor:
             for line in min(remarks, key=len, default=()):
                 self._say(line)
         while not self._stopping and (self._any_node_runs() or self._may_come_back()):
-            self._wait(None if self._alive() else SUCCESSOR_CHECK)
+            self._wait(CHECK_INTERVAL)
         failed = not self._stopping
         if failed:
             self._say(
@@ -301,16 +303,15 @@ class Supervisor:
                     f"not ready after {span(READY_TIMEOUT)}: see the logs in {self._directory}"
                 )
                 break
-            until = deadline if announced else began + START_NOTICE
-            self._wait(max(0.0, until - time.monotonic()))
+            self._wait(CHECK_INTERVAL)
         if not self._stopping:  # the node that exited has reported the reason
             self._stopping = True
             self._stop()
             raise SystemExit(1)
         return False
 
-    def _wait(self, timeout: float | None) -> None:
-        """Handle one round of events: ready nodes, exited children, and commands from the page."""
+    def _wait(self, timeout: float) -> None:
+        """Handle one round of events: ready nodes, exited children, commands and `pegel down`."""
         pipes = {c.pipe: c for c in self._children.values() if c.pipe >= 0}
         watched = [self._wake[0], *pipes] + ([] if self.input is None else [self.input])
         wanted = [] if self._page is None else self._page.files()
@@ -336,6 +337,8 @@ class Supervisor:
             *lines, child.received = child.received.split(b"\n")
             for line in lines:
                 self._hear(child, json.loads(line))
+        if is_asked_to_stop(self._directory):
+            self._stopping = True
         self._reap()
 
     def _hear(self, child: ChildProcess, message: str | list[Any]) -> None:

@@ -14,7 +14,6 @@ from pegel.runtime.free_ports import Ports
 from pegel.runtime.plurals import counted
 from pegel_broker.addons.registry.process import ClusterAccess, RegistryProcess, reserve_port
 from pegel_broker.local_cluster.certificate_authority import certify, make_authority
-from pegel_broker.local_cluster.directory_lock import claim
 from pegel_broker.local_cluster.kept_settings import with_kept_settings
 from pegel_broker.local_cluster.layout import (
     ADMIN,
@@ -50,6 +49,7 @@ from pegel_broker.node.server_command import (
 )
 from pegel_controller.metadata.replication_defaults import DEFAULT_MIN_ISR
 from pegel_tools.addons.schemas.option import schema_registry_option
+from pegel_tools.cli.shared.directory_lock import claim
 from pegel_tools.cli.shared.login import read_password
 from pegel_tools.cli.shared.value_types import Directory
 
@@ -198,7 +198,7 @@ def up(
     advertise: str = "",
     no_sync: bool = False,
 ) -> None:
-    """Start a cluster of real processes on this machine and run it until Ctrl-C or SIGTERM.
+    """Start a cluster of real processes on this machine and run it until Ctrl-C or `pegel down`.
 
     Nodes log to DATA_DIR/node-N/node.log. To restart a node that was killed while the others are
     running, use

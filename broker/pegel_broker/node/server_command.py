@@ -17,6 +17,7 @@ from pegel.runtime.disk import skip_syncs
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.parsing.pairs import split_setting
 from pegel.runtime.untrusted_text import decode_text
+from pegel_tools.cli.shared.setting_values import plain_number
 
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig
@@ -306,9 +307,10 @@ def declaring(topics: Sequence[str], settings: Mapping[str, str]) -> dict[str, s
 
 
 def key_and_value(setting: str) -> tuple[str, str]:
-    """Split the argument of ``--set``. Raises click.UsageError."""
+    """Split the argument of ``--set``, and convert a unit. Raises click.UsageError."""
     try:
-        return split_setting(setting)
+        key, value = split_setting(setting)
+        return key, plain_number(key, value)
     except ValueError as error:
         raise click.UsageError(f"--set {error}") from None
 

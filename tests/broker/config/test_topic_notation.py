@@ -52,7 +52,6 @@ def test_commas_spaces_and_lines_separate_topics() -> None:
         ("a:1:three", "replicas must be a number"),
         ("a:1:1:1", "'1' is not a setting"),
         ("a:retention.m=1", "did you mean retention.ms"),
-        ("a:retention.ms=1h", "write retention.ms=3600000"),
         ("a:retention.ms=x", "cannot be x"),
         ("a:1:1,retention.ms=1", "a setting follows its topic after a colon"),
         ("a:cleanup.policy=compact,delete", "both policies in brackets"),
@@ -100,3 +99,7 @@ def test_the_commands_refuse_mistakes_before_they_start(tmp_path: Path) -> None:
         assert result.exit_code == 2
         assert message in result.output
         assert not (tmp_path / "data").exists()
+
+
+def test_a_setting_may_have_a_unit() -> None:
+    assert parse_topics("a:retention.ms=1h") == parse_topics("a:retention.ms=3600000")

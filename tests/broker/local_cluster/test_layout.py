@@ -17,7 +17,6 @@ import pytest
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.free_ports import RANGE, Ports
 from pegel_broker.config.node_config import NodeConfig
-from pegel_broker.local_cluster.directory_lock import NODE_LOCK
 from pegel_broker.local_cluster.layout import (
     ARBITER,
     BOTH,
@@ -41,6 +40,7 @@ from pegel_broker.membership.removed_brokers_file import (
 from pegel_controller.metadata import MetadataDelta
 from pegel_controller.metadata.delta import Change
 from pegel_controller.metadata.image import BrokerState
+from pegel_tools.cli.shared.directory_lock import NODE_LOCK
 from tests.broker.local_cluster.fake_ports import Anywhere
 
 

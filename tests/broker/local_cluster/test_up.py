@@ -175,3 +175,9 @@ def test_addresses_that_cannot_work_are_refused(data):
     listeners = "--set=listeners=PLAINTEXT://0.0.0.0:9092"
     assert "--advertise HOST" in start(data, listeners, code=2).output
     start(data, listeners, "--brokers=1")
+
+
+def test_settings_may_have_units(data):
+    start(data, "--set=log.retention.ms=30d", "--set=log.segment.bytes=64MiB")
+    found = settings_of(data)
+    assert (found["log.retention.ms"], found["log.segment.bytes"]) == ("2592000000", "67108864")

@@ -13,7 +13,11 @@ from tests.tools.cli.harness import fake_cluster, pegel
 
 @pytest.mark.parametrize(
     ("typed", "hint"),
-    [("down", "Ctrl-C"), ("topics purge t", "topics trim"), ("topics count t", "topics describe")],
+    [
+        ("stop", "pegel down"),
+        ("topics purge t", "topics trim"),
+        ("topics count t", "topics describe"),
+    ],
 )
 def test_commands_that_people_expect_get_a_hint(typed, hint):
     done = CliRunner().invoke(command, typed.split())

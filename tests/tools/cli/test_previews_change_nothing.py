@@ -17,13 +17,13 @@ from dev.simulation.cluster.story import story
 from pegel import AsyncClient
 from pegel.runtime.disk import RealDisk
 from pegel.runtime.network import RealNetwork
-from pegel_broker.local_cluster.directory_lock import NODE_LOCK
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.voters import Membership
 from pegel_controller.raft.wal import WriteAheadLog
 from pegel_tools.addons.locks.waiting import lock_queues
 from pegel_tools.cli.main import pegel
 from pegel_tools.cli.shared import value_types
+from pegel_tools.cli.shared.directory_lock import NODE_LOCK
 from tests.tools.cli.commands import COMMANDS
 
 PREVIEW_FLAGS = {"--dry-run", "--execute", "--yes"}
@@ -49,6 +49,7 @@ PREVIEWS = {
         "a ^b t ?",
         "a ^missing --if-exists ?",
     ],
+    "topics apply": ["topics.toml ?"],
     "topics move": ["a --to 2 ?", "a -p 0 -p 1 --to 3 --limit 1MB/s ?"],
     "topics trim": ["a --all ?", "a -p 0 --before-offset 1 ?", "a --before-time 0s ?"],
     "groups delete-offsets": ["g --topic a ?", "g --topic a --topic b ?"],
@@ -83,6 +84,9 @@ class Site:
         self.names = {}
         told.run(self._fill())
         told.pass_time(1)
+        Path("topics.toml").write_text(
+            'topics = [{name = "new"}, {name = "a", partitions = 3, replication = 2}]'
+        )
         Path("offsets.csv").write_text("a,0,0\n")
 
     async def _fill(self):

@@ -273,10 +273,7 @@ async def test_waiting_for_a_group_coordinator_is_reported() -> None:
 @pytest.mark.process
 async def test_a_setting_with_a_time_unit() -> None:
     async with fake_cluster() as cluster:
-        code, _, err = await pegel(cluster, "topics", "alter", "t", "--config", "retention.ms=2d")
-        assert code == 2
-        assert "retention.ms takes a plain whole number: write retention.ms=172800000" in err
-        for value, told in (("604800ms", True), ("604800000", False)):
+        for value, told in (("604800ms", True), ("7d", False)):
             create = ("topics", "create", f"t{value}", "--set", f"retention.ms={value}")
             code, _, err = await pegel(cluster, *create)
             assert (code, "deletes records after 10 m 4 s" in err) == (0, told)

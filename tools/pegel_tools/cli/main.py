@@ -1,12 +1,15 @@
-"""The ``pegel`` command: finds its subcommands through entry points, and imports them on use."""
+"""The ``pegel`` command: finds its subcommands, and imports each only when it is used."""
 
 from __future__ import annotations
 
+import atexit
 import errno
+import gc
 import io
 import os
 import signal
 import sys
+from importlib import import_module
 
 import click
 
@@ -14,9 +17,25 @@ from pegel_tools.cli.shared.early_sigterm import exit_on_sigterm
 from pegel_tools.cli.shared.group import OpenGroup
 
 GROUP = "pegel.commands"
+# The module of each built-in command. Finding an entry point would delay every start.
+BUILT_IN = {
+    "topics": "pegel_tools.cli.topics.command",
+    "consume": "pegel_tools.cli.records.consume",
+    "groups": "pegel_tools.cli.groups.command",
+    "cluster": "pegel_tools.cli.cluster.command",
+    "transactions": "pegel_tools.cli.records.transactions",
+    "users": "pegel_tools.cli.access.users",
+    "rights": "pegel_tools.cli.access.rights",
+    "quotas": "pegel_tools.cli.access.quotas",
+    "certificates": "pegel_tools.cli.access.certificates",
+    "explain": "pegel_tools.cli.monitoring.explain",
+    "exporter": "pegel_tools.cli.monitoring.exporter",
+    "down": "pegel_tools.cli.cluster.down",
+}
 # Listed in this order; other installed commands follow by name.
 _ORDER = (
     "up",
+    "down",
     "server",
     "deploy",
     "topics",
@@ -40,11 +59,7 @@ _ORDER = (
 )
 _ALIASES = {"acls": "rights", "topic": "topics", "group": "groups"}
 _HINTS = {
-    **dict.fromkeys(
-        ("down", "stop"),
-        "To stop `pegel up`, press Ctrl-C in its terminal, or send it SIGTERM. The data stays in "
-        "its --data-dir (by default pegel-data) until you delete that.",
-    ),
+    "stop": "`pegel down` stops the `pegel up` of this folder.",
     **dict.fromkeys(("produce -P", "produce -l", "consume -C", "consume -q"), "Leave it out."),
     "consume -J": "Use --json.",
     **dict.fromkeys(
@@ -58,10 +73,13 @@ class _Commands(OpenGroup):
     """Lists the commands in ``_ORDER``, and suggests one for a mistyped name."""
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        return super().get_command(ctx, _ALIASES.get(cmd_name, cmd_name))
+        name = _ALIASES.get(cmd_name, cmd_name)
+        if name in BUILT_IN:
+            self.add_command(getattr(import_module(BUILT_IN[name]), name))
+        return super().get_command(ctx, name)
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        found = super().list_commands(ctx)
+        found = sorted({*super().list_commands(ctx), *BUILT_IN})
         known = [name for name in _ORDER if name in found]
         return [*known, *(name for name in found if name not in known)]
 
@@ -151,6 +169,7 @@ def main() -> None:
     """Entry point. Exit codes: 0 done, 1 failed, 2 wrong usage."""
     if os.getpid() == 1:  # in a container
         exit_on_sigterm(128 + signal.SIGTERM)
+    atexit.register(gc.freeze)  # Python would take every module apart, for memory that goes anyway
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):  # a terminal may not support all characters
             stream.reconfigure(errors="backslashreplace")

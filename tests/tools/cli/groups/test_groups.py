@@ -12,7 +12,7 @@ import pytest
 
 from dev.support.fake_broker import FakeCluster
 from pegel.admin.types import GroupDescription, GroupMember, PartitionLag
-from pegel.errors import GroupNotFoundError, PegelError
+from pegel.errors import GroupNotFoundError, PegelError, UnsupportedFeatureError
 from pegel.producer.lines import JsonLines, PlainLines
 from pegel.protocol.record_batch import decode_batch, encode_batch
 from pegel.types import CommittedOffset, TopicPartition
@@ -332,6 +332,7 @@ def command() -> MockedCommand:
     command.admin.describe_topic.side_effect = lambda name, timeout: {"t": topic}[name]
     command.admin.describe_group.side_effect = lambda name, timeout: {"g": GROUP}[name]
     command.admin.group_offsets.return_value = {T0: CommittedOffset(5)}
+    command.admin.group_activity.side_effect = UnsupportedFeatureError("not Pegel")
     consumer.beginning_offsets.return_value = {T0: 2, T1: 2}
     consumer.end_offsets.return_value = {T0: 9, T1: 9}
     consumer.offsets_at.return_value = {T0: 4, T1: 9}

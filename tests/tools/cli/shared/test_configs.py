@@ -23,8 +23,9 @@ async def test_settings_of_groups_and_brokers_are_changed_and_shown() -> None:
             0,
             ["share.auto.offset.reset", "earliest", "group"],
         )
-        code, _, err = await command(system, *group, "--set", "share.session.timeout.ms=50s")
-        assert (code, "write share.session.timeout.ms=50000" in err) == (2, True)
+        code, out, _ = await command(system, *group, "--set", "share.session.timeout.ms=50s")
+        assert (code, "50000" in out.split()) == (0, True)
+        await command(system, *group, "--unset", "share.session.timeout.ms")
         code, out, _ = await command(
             system, *group, "--unset", "share.auto.offset.reset", "--json", "--all"
         )

@@ -35,8 +35,11 @@ from pegel_tools.cli.shared import value_types
         ("page --listen 9099", "'9099' has no host"),
         ("topics trim t --before-time 2999-01-01", "'2999-01-01' is in the future"),
         ("groups reset-offsets g --to-time 2999-01-01", "'2999-01-01' is in the future"),
-        ("topics create t --set retention.bytes=10GB", "write retention.bytes=10000000000"),
-        ("topics create t --set retention.ms=1.5h", "write retention.ms=5400000"),
+        ("topics create t --set retention.bytes=10Gb", "or a size such as"),
+        ("topics create t --set retention.ms=1M", "or a time such as"),
+        ("topics create t --set retention.ms=10GB", "or a time such as"),
+        ("topics create t --set retention.ms=604800.0", "write retention.ms=604800000"),
+        ("up --set log.retention.hours=90m", "in whole hours"),
     ],
 )
 def test_invalid_values_are_usage_errors(command: str, why: str) -> None:

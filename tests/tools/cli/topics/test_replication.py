@@ -13,14 +13,24 @@ from tests.tools.cli.mocked import MockedCommand
 @pytest.fixture
 def command(monkeypatch):
     monkeypatch.setattr(topics, "change_replication", AsyncMock(return_value=Plan((), {}, {})))
+    monkeypatch.setattr(topics, "_change_together", AsyncMock())
     mocked = MockedCommand(topics, topics.alter)
     mocked.admin.topic_settings.return_value = {"t": "1"}
+    mocked.admin.describe_cluster.return_value.brokers = [1, 2, 3, 4]
     return mocked
 
 
 def test_a_single_replica_gets_a_warning(command):
     assert "only one replica" in command.run("t", "--replication", "1").stderr
     assert not command.run("t", "--replication", "2").stderr
+
+
+def test_the_advice_asks_for_no_more_replicas_than_there_are_brokers(command):
+    assert "alter t --replication 3" in command.run("t", "-r1").stderr
+    command.admin.describe_cluster.return_value.brokers = [1, 2]
+    assert "alter t --replication 2" in command.run("t", "-r1").stderr
+    command.admin.describe_cluster.return_value.brokers = [1]
+    assert "--replication" not in command.run("t", "-r1").stderr
 
 
 def test_a_finished_change_succeeds_without_the_right_to_read_configs(command):

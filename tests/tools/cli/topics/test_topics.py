@@ -53,3 +53,26 @@ async def test_a_compacted_topic_refuses_a_trim_and_its_preview_alike():
         await run("topics create t -c cleanup.policy=compact")
         for flag in "", "--execute":
             assert "cleanup.policy=compact" in (await run(f"topics trim t --all {flag}", 1)).err
+
+
+async def test_many_topics_are_created_described_and_deleted_together():
+    names = [f"t{number}" for number in range(8)]
+    async with node_and_commands() as (client, run):
+        await run("topics create t3 -p 2")
+        created = await run(f"topics create {' '.join(names)} --if-not-exists")
+        assert (created.out.count("created"), created.err.count("only one replica")) == (7, 1)
+        await client.send("t3", b"one", partition=1)
+        described = await run(f"topics describe {' '.join(names)} typo --json", code=1)
+        ends = {
+            topic["name"]: [one["end_offset"] for one in topic["partitions"]]
+            for topic in map(json.loads, described.out.splitlines())
+        }
+        assert ends == {**{name: [0] for name in names}, "t3": [0, 1]}
+        deleted = await run(f"topics delete typo {' '.join(names)} --json", code=1)
+        assert json.loads(deleted.out)["deleted"] == names
+        assert not await _partitions(client)
+
+
+async def test_default_partitions_that_exceed_one_request_are_split():
+    async with node_and_commands(num_partitions="4000") as (_, run):
+        assert (await run("topics create a b c --dry-run")).out.count("would create") == 3

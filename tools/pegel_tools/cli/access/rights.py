@@ -9,11 +9,13 @@ import click
 
 from pegel.security.acl.authorizer import SUPER_USER
 from pegel_tools.cli.shared.group import Group
+from pegel_tools.cli.shared.near_names import near_name
 from pegel_tools.cli.shared.options import arguments_checked, cluster_options, connect, json_option
 from pegel_tools.cli.shared.output import echo, highlight, print_json, print_table
 
 if TYPE_CHECKING:
     from pegel.admin.types import Explanation
+    from pegel.client import AsyncClient
     from pegel.security.acl.rules import Rule
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -103,6 +105,24 @@ async def _add(
     async with connect(bootstrap, timeout) as client:
         with arguments_checked():
             _tell(await getattr(client.admin, method)(who, **what, timeout=timeout), as_json)
+        await _note_unknown_user(client, who, timeout)
+
+
+async def _note_unknown_user(client: AsyncClient, who: str, timeout: float) -> None:
+    """Only warn: the user may be added later, or log in with a certificate or a token."""
+    from pegel.errors import PegelError
+
+    name = who.removeprefix("User:")
+    if name in {"*", "ANONYMOUS"} or ":" in name or "=" in name:  # no name of a password user
+        return
+    try:
+        names = [user.name for user in await client.admin.describe_users(timeout=timeout)]
+    except PegelError:  # the rule was added, and listing users needs another right
+        return
+    if name not in names:
+        near = near_name(name, names)
+        advice = f"did you mean {near!r}?" if near else "`pegel users add` adds one"
+        echo(f"pegel: there is no user {name!r} with a password yet; {advice}", err=True)
 
 
 @rights.command()

@@ -12,11 +12,13 @@ from pegel.monitoring.lag import total_lag
 from pegel.runtime.plurals import counted
 from pegel_tools.addons.queues.group_tables import ShareGroupView
 from pegel_tools.cli.groups import offset_reset
+from pegel_tools.cli.groups.dead_members import despite_dead_members
 from pegel_tools.cli.groups.delete_offsets import delete_offsets
 from pegel_tools.cli.groups.offset_reset import spelt
 from pegel_tools.cli.groups.saved_offsets import export_offsets, offsets_in, offsets_to_copy
+from pegel_tools.cli.groups.wait import wait
 from pegel_tools.cli.shared.configs import ConfigOptions, config_options, show_configs
-from pegel_tools.cli.shared.deleting import delete_each
+from pegel_tools.cli.shared.deleting import each_by_itself, report_deletions
 from pegel_tools.cli.shared.group import Group
 from pegel_tools.cli.shared.login import as_seen
 from pegel_tools.cli.shared.near_names import note_near_name
@@ -48,6 +50,7 @@ _STATES = (
 )
 _COLORS = {"Stable": "green", "Empty": "yellow", "Dead": "red"}
 _HINTS = {
+    "wait --max-wait": "--timeout is the time limit.",
     "delete --dry-run": "`pegel groups describe NAME` shows what would be deleted, and "
     "`pegel groups export-offsets NAME` saves the offsets.",
     "configs --dry-run": "This command makes its change at once, and --unset takes it back.",
@@ -94,6 +97,7 @@ def groups() -> None:
     \b
     pegel groups list
     pegel groups describe billing
+    pegel groups wait billing --timeout 5m
     pegel groups configs billing --set consumer.session.timeout.ms=60000
     pegel groups reset-offsets billing --to-earliest    # shows what it would do
     pegel groups reset-offsets billing --to-earliest --execute
@@ -103,6 +107,7 @@ def groups() -> None:
 
 groups.add_command(delete_offsets)
 groups.add_command(export_offsets)
+groups.add_command(wait)
 
 
 @groups.command("list")
@@ -248,9 +253,14 @@ async def delete(names: tuple[str, ...], bootstrap: str, timeout: float, as_json
     \b
     pegel groups delete billing
     """
+
+    async def delete_one(name: str) -> None:
+        deletion = partial(client.admin.delete_group, name, timeout=timeout)
+        await despite_dead_members(client, name, timeout, deletion)
+
     async with connect(bootstrap, timeout) as client:
-        delete_one = partial(client.admin.delete_group, timeout=timeout)
-        await delete_each("group", names, delete_one, as_json=as_json, client=client)
+        deletions = each_by_itself(list(dict.fromkeys(names)), delete_one)
+        await report_deletions("group", deletions, as_json=as_json, client=client)
 
 
 @groups.command("reset-offsets")
@@ -299,7 +309,8 @@ async def reset_offsets(
 ) -> None:
     """Change, restore or copy the offsets at which a group continues.
 
-    Its members must be stopped: until then, --dry-run fails as --execute does.
+    Its members must be stopped: until then, --dry-run fails as --execute does. Members whose
+    processes have died are removed.
 
     \b
     pegel groups reset-offsets billing --to-earliest
@@ -349,7 +360,8 @@ async def reset_offsets(
         )
         too_old = [] if to_time is None or as_json else await at_end(client, after)
         if execute:
-            await client.admin.alter_group_offsets(name, after, timeout=timeout)
+            reset = partial(client.admin.alter_group_offsets, name, after, timeout=timeout)
+            await despite_dead_members(client, name, timeout, reset)
         elif execute is False:
             await check_offset_rights(client, name, "read", (tp.topic for tp in after), timeout)
         members = 0 if execute else await offset_reset.count_members(client, name, timeout)

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING
 
 import click
 
 from pegel.runtime.plurals import counted, joined
+from pegel_tools.cli.groups.dead_members import despite_dead_members, with_only_dead_members
 from pegel_tools.cli.shared.login import as_seen
 from pegel_tools.cli.shared.options import cluster_options, connect, json_option
 from pegel_tools.cli.shared.output import echo, print_json, print_table
@@ -57,10 +59,12 @@ async def delete_offsets(
         _check_topics(name, topics, {tp.topic for tp in known})
         offsets = {tp: known[tp].offset for tp in sorted(known) if tp.topic in topics}
         if execute:
-            await _delete(client.admin, name, offsets, timeout)
+            deletion = partial(_delete, client.admin, name, offsets, timeout)
+            await despite_dead_members(client, name, timeout, deletion)
         elif execute is False:
             await check_offset_rights(client, name, "delete", topics, timeout)
-            await _check_members(client.admin, name, topics, timeout)
+            if not await with_only_dead_members(client, name, timeout):
+                await _check_members(client.admin, name, topics, timeout)
     if as_json:
         rows = [{"topic": t, "partition": n, "offset": at} for (t, n), at in offsets.items()]
         print_json({"group": name, "executed": bool(execute), "offsets": rows})

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from pegel.runtime.plurals import counted, no_partition
+from pegel_tools.cli.groups.dead_members import with_only_dead_members
 from pegel_tools.cli.groups.saved_offsets import check_partitions
 from pegel_tools.cli.shared.near_names import near_name
 from pegel_tools.cli.shared.options import fail
@@ -98,13 +99,14 @@ def spelt(partitions: Sequence[TopicPartition]) -> str:
 
 
 async def count_members(client: AsyncClient, name: str, timeout: float) -> int:
-    """The number of members of a group; 0 if the group does not exist."""
+    """The number of members that block a reset; 0 if all are dead, or there is no such group."""
     from pegel.errors import GroupNotFoundError
 
     try:
-        return len((await client.admin.describe_group(name, timeout=timeout)).members)
+        members = len((await client.admin.describe_group(name, timeout=timeout)).members)
     except GroupNotFoundError:
         return 0
+    return members if members and not await with_only_dead_members(client, name, timeout) else 0
 
 
 async def _chosen(

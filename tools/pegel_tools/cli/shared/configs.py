@@ -46,7 +46,7 @@ def set_option(function: F) -> F:
         also=["--config"],
         multiple=True,
         metavar="KEY=VALUE",
-        help="Set a config; may be repeated.",
+        help="Set a config; may be repeated. Times and sizes may have units, such as 7d and 10GB.",
     )(function)
 
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import sys
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
 from pegel_tools.cli.shared.near_names import with_near_name
@@ -13,11 +14,37 @@ from pegel_tools.cli.shared.output import echo, print_json
 if TYPE_CHECKING:
     from pegel.client import AsyncClient
 
+_AT_ONCE = 100
+# A name, and why it was not deleted.
+Deletion = tuple[str, Exception | None]
 
-async def delete_each(
+
+async def each_by_itself(
+    names: Sequence[str], delete: Callable[[str], Awaitable[object]]
+) -> AsyncIterator[Deletion]:
+    """Delete with one call for each name; several calls run at a time.
+
+    If the cluster does not respond, the others are not tried: each would take as long.
+    """
+    from pegel.errors import BrokerError, PegelError
+
+    async def attempt(name: str) -> Deletion:
+        try:
+            await delete(name)
+        except PegelError as error:
+            return name, error
+        return name, None
+
+    for first in range(0, len(names), _AT_ONCE):
+        done = await asyncio.gather(*map(attempt, names[first : first + _AT_ONCE]))
+        # An error that ends the command comes last, so that it hides no deletion.
+        for one in sorted(done, key=lambda one: not isinstance(one[1], BrokerError | None)):
+            yield one
+
+
+async def report_deletions(
     kind: str,
-    names: Sequence[str],
-    delete: Callable[[str], Awaitable[object]],
+    deletions: AsyncIterator[Deletion],
     *,
     as_json: bool,
     client: AsyncClient | None = None,
@@ -26,20 +53,19 @@ async def delete_each(
 ) -> None:
     """Report each deletion, and each error; exits with code 1 if there was one.
 
-    If the cluster does not respond, the others are not tried: each would take as long.
-
     Args:
         client: looks for the near name, if the first error is about a missing topic or group.
-        execute: False for a preview, in which ``delete`` only checks a name.
+        execute: False for a preview, in which the names were only checked.
         absent: errors that mean that there is nothing to delete, and are no failure.
     """
     from pegel.errors import AuthenticationError, BrokerError, NoControllerError
 
     deleted: list[str] = []
     has_failed = False
-    for name in names:
+    async for name, refusal in deletions:
         try:
-            await delete(name)
+            if refusal is not None:
+                raise refusal
         except (AuthenticationError, NoControllerError):
             raise
         except absent:

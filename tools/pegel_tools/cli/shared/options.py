@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import re
 import sys
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from contextlib import contextmanager, suppress
@@ -84,6 +83,18 @@ def cluster_options(function: F, login: str = "--user") -> F:
         help="One or more brokers of the cluster. Also from PEGEL_BOOTSTRAP. [default: "
         "localhost:9092, and the other brokers of `pegel up`]",
     )(function)
+
+
+def with_timeout(default: float, text: str) -> Callable[[click.Command], click.Command]:
+    """Give the ``--timeout`` of a finished command another default and help."""
+
+    def change(command: click.Command) -> click.Command:
+        (option,) = (one for one in command.params if one.name == "timeout")
+        assert isinstance(option, click.Option)
+        option.default, option.help = default, text
+        return command
+
+    return change
 
 
 def _with_loop(work: Callable[..., Coroutine[None, None, None]]) -> Callable[..., None]:
@@ -318,37 +329,22 @@ def leave_broken_pipe() -> None:
 
 
 def parse_settings(settings: Iterable[str], hint: str) -> dict[str, str]:
-    """Parse ``KEY=VALUE`` pairs, such as retention.ms=3600000.
+    """Parse ``KEY=VALUE`` pairs, such as retention.ms=7d, into the values that brokers take.
 
     Raises:
-        click.BadParameter: one is not such a pair, has a unit, which brokers do not support, or
-            is a retention time in seconds.
+        click.BadParameter: one is not such a pair, has a wrong unit, or is a retention time in
+            seconds.
     """
-    from pegel.runtime.parsing.settings import (
-        is_retention_in_seconds,
-        short_retention,
-        without_unit,
-    )
+    from pegel.runtime.parsing.settings import short_retention
+    from pegel_tools.cli.shared.setting_values import brokers_value
 
     pairs = parse_pairs(settings, hint, "KEY=VALUE, such as retention.ms=3600000")
-    found = once_each(((key, value.strip()) for key, value in pairs), hint)
+    try:
+        found = once_each(((key, brokers_value(key, value.strip())) for key, value in pairs), hint)
+    except ValueError as error:
+        raise click.BadParameter(str(error), param_hint=hint) from None
     for key, value in found.items():
-        if listed := re.fullmatch(r"\[([\w ,]*)\]", value):  # as Kafka's scripts take a list
-            found[key] = listed[1]
-        if is_retention_in_seconds(key, value):
-            raise click.BadParameter(
-                f"{key}={value} would delete records after {show_seconds(int(value) / 1000)}: for "
-                f"{show_seconds(int(value))}, write {key}={value}000; if you mean milliseconds, "
-                f"write {key}={value}ms",
-                param_hint=hint,
-            )
-        if is_retention_in_seconds(key, milliseconds := value.removesuffix("ms")):
-            found[key] = milliseconds
-        elif (number := without_unit(key, value)) is not None:
-            raise click.BadParameter(
-                f"{key} takes a plain whole number: write {key}={number}", param_hint=hint
-            )
-        kept = short_retention(key, found[key])
+        kept = short_retention(key, value)
         if kept is not None:
             echo(f"pegel: {key}={value} deletes records after {show_seconds(kept)}", err=True)
     return found

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -13,6 +13,7 @@ if TYPE_CHECKING:
     from pegel import AsyncClient
 
 MINIMUM = "min.insync.replicas"
+_NAMES_SHOWN = 10
 
 
 async def check_minimum(
@@ -59,13 +60,24 @@ def _warn_of_no_spare_replica(name: str, replicas: int) -> None:
     echo(f"  pegel topics alter {name} --set {MINIMUM}={replicas - 1}", err=True)
 
 
-def warn_of_one_replica(name: str) -> None:
+async def warn_of_one_replica(client: AsyncClient, names: Sequence[str], timeout: float) -> None:
+    """Advise as many replicas as the cluster can have, up to three."""
+    from pegel.errors import PegelError
+
+    brokers = 3
+    with suppress(PegelError):  # the change has succeeded, and only a warning needs this
+        brokers = min(brokers, len((await client.admin.describe_cluster(timeout=timeout)).brokers))
+    subject = "it has" if len(names) == 1 else "each topic has"
+    if brokers == 1:
+        echo(f"pegel: {subject} only one replica, as the cluster has only one broker", err=True)
+        return
     echo(
-        "pegel: it has only one replica: while its broker is down, nobody can read or write it, "
-        "and its records are lost with that disk; to keep them on three brokers, run",
+        f"pegel: {subject} only one replica: while its broker is down, nobody can read or write "
+        f"it, and its records are lost with that disk; to keep them on {brokers} brokers, run",
         err=True,
     )
-    echo(f"  pegel topics alter {name} --replication 3", err=True)
+    shown = " ".join(names) if len(names) <= _NAMES_SHOWN else "NAME…"
+    echo(f"  pegel topics alter {shown} --replication {brokers}", err=True)
 
 
 def warn_of_minimum(name: str, minimum: str, replicas: int) -> None:

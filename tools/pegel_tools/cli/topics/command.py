@@ -21,7 +21,6 @@ from pegel_tools.cli.shared.configs import (
     change_options,
     config_options,
     parse_changes,
-    set_option,
     show_configs,
 )
 from pegel_tools.cli.shared.group import Group
@@ -29,9 +28,7 @@ from pegel_tools.cli.shared.login import as_seen
 from pegel_tools.cli.shared.options import (
     cluster_options,
     connect,
-    fail,
     json_option,
-    parse_settings,
 )
 from pegel_tools.cli.shared.output import (
     echo,
@@ -43,15 +40,11 @@ from pegel_tools.cli.shared.output import (
     warn_unchecked,
 )
 from pegel_tools.cli.shared.replica_warnings import (
-    MINIMUM,
     check_minimum,
-    warn_of_minimum,
     warn_of_one_replica,
 )
 from pegel_tools.cli.shared.topic_patterns import expand_patterns
-from pegel_tools.cli.shared.value_types import PARTITIONS, REPLICAS
 from pegel_tools.cli.shared.vocabulary import (
-    aliased_option,
     checked_topics,
     explains_patterns,
     is_pattern,
@@ -59,8 +52,11 @@ from pegel_tools.cli.shared.vocabulary import (
     preview_options,
 )
 from pegel_tools.cli.topics.check import check
+from pegel_tools.cli.topics.create_topics import create
+from pegel_tools.cli.topics.definitions import apply, export
 from pegel_tools.cli.topics.delete_topics import delete
 from pegel_tools.cli.topics.move_partition import move
+from pegel_tools.cli.topics.options import ONE_PER_TOPIC, partitions_option, replication_option
 from pegel_tools.cli.topics.trim import trim
 from pegel_tools.health.optional_apis import if_supported
 from pegel_tools.sizes import size_text
@@ -76,6 +72,7 @@ _HINTS = {
         ("purge", "truncate", "clear", "empty"),
         "To delete all records and keep the topic, run `pegel topics trim NAME --all --execute`.",
     ),
+    "import": "`pegel topics apply FILE` creates the topics of `pegel topics export`.",
     **dict.fromkeys(
         ("count", "size", "offsets"),
         "`pegel topics list` shows the sizes. "
@@ -96,15 +93,6 @@ _HINTS = {
         "Give the names of the topics without an option.",
     ),
 }
-_ONE_PER_TOPIC = "Print one JSON document, or one per line for several topics."
-_partitions_option = partial(click.option, "-p", "--partitions", type=PARTITIONS)
-_replication_option = partial(
-    aliased_option,
-    "-r",
-    "--replication",
-    also=["--replication-factor"],
-    type=REPLICAS,
-)
 
 
 @click.group(cls=Group, hints=_HINTS)
@@ -114,13 +102,16 @@ def topics() -> None:
     \b
     pegel topics create orders --partitions 6 --set min.insync.replicas=2
     pegel topics describe orders
-    pegel topics configs orders --set retention.ms=3600000
+    pegel topics configs orders --set retention.ms=1h
     pegel topics trim orders --before-time 2d
     pegel topics dead-letters dlq.invoices
     """
 
 
+topics.add_command(create)
 topics.add_command(delete)
+topics.add_command(export)
+topics.add_command(apply)
 topics.add_command(move)
 topics.add_command(trim)
 topics.add_command(check)
@@ -181,106 +172,6 @@ async def list_topics(
 
 
 @topics.command()
-@click.argument("names", nargs=-1, required=True)
-@cluster_options
-@_partitions_option(help="Number of partitions. [default: the broker's setting]")
-@_replication_option(
-    help="Replicas of each partition. [default: the broker's setting, which is 1 as in Kafka, and "
-    "up to 3 with `pegel up`]",
-)
-@set_option
-@click.option("--if-not-exists", is_flag=True, help="Succeed if the topic already exists.")
-@preview_options("Create the topics.", default=True)
-@json_option(_ONE_PER_TOPIC)
-async def create(
-    names: tuple[str, ...],
-    bootstrap: str,
-    timeout: float,
-    partitions: int | None,
-    replication: int | None,
-    to_set: tuple[str, ...],
-    if_not_exists: bool,
-    execute: bool,
-    as_json: bool,
-) -> None:
-    """Create topics. All of them are checked before the first is created.
-
-    \b
-    pegel topics create orders
-    pegel topics create orders --partitions 6 --set min.insync.replicas=2
-    pegel topics create prices stock -p 3 -r 3 -c cleanup.policy=compact
-    """
-    from pegel.errors import TopicExistsError
-
-    if names[-1].isdigit() and not names[0].isdigit():
-        raise click.UsageError(
-            f"{names[-1]} would become a topic: for a number of partitions or replicas, use -p or "
-            "-r; to create that topic, name it first"
-        )
-    _check_distinct(names)
-    settings = parse_settings(to_set, "--set")
-
-    async def create_one(name: str, *, validate_only: bool) -> bool:
-        try:
-            await client.admin.create_topic(
-                name,
-                partitions=partitions or -1,
-                replication=replication or -1,
-                config=settings,
-                validate_only=validate_only,
-                timeout=timeout,
-            )
-        except TopicExistsError:
-            if if_not_exists:
-                return False
-            if validate_only and len(names) > 1:
-                fail(f"topic {name} already exists, so none was created; --if-not-exists skips it")
-            raise
-        return True
-
-    async with connect(bootstrap, timeout) as client:
-        if execute and len(names) > 1:
-            for name in names:
-                await create_one(name, validate_only=True)
-        for name in dict.fromkeys(names):
-            is_new = await create_one(name, validate_only=not execute)
-            _report_creation(name, is_new=is_new, execute=execute, as_json=as_json)
-            if is_new and execute and (replicas := replication or await _replication(client, name)):
-                if replication is None and replicas == 1:
-                    warn_of_one_replica(name)
-                warn_of_minimum(name, settings.get(MINIMUM, ""), replicas)
-
-
-def _check_distinct(names: Sequence[str]) -> None:
-    """Brokers check each name alone, so they would find a collision only after a creation."""
-    seen: dict[str, str] = {}
-    for name in names:
-        if (other := seen.setdefault(name.replace(".", "_"), name)) != name:
-            fail(f"{name} collides with {other}, as '.' and '_' count as the same")
-
-
-def _report_creation(name: str, *, is_new: bool, execute: bool, as_json: bool) -> None:
-    if as_json:
-        preview = {"created": False, "executed": False, "would_create": is_new}
-        print_json(
-            {"topic": name, **({"created": is_new, "executed": True} if execute else preview)}
-        )
-    elif is_new:
-        echo(f"{'created' if execute else 'would create'} topic {name}")
-    else:
-        echo(f"topic {name} already exists")
-
-
-async def _replication(client: AsyncClient, name: str) -> int | None:
-    from pegel.errors import PegelError
-
-    try:
-        return (await client.admin.describe_topic(name)).replication
-    except PegelError:  # the topic was created, which is what the command is for
-        return None
-
-
-@topics.command()
 @click.argument("names", nargs=-1, callback=checked_topics)
 @cluster_options
 @click.option(
@@ -289,7 +180,7 @@ async def _replication(client: AsyncClient, name: str) -> int | None:
     is_flag=True,
     help="Only the partitions that lack an in-sync replica; without NAMES, of all topics.",
 )
-@json_option(_ONE_PER_TOPIC)
+@json_option(ONE_PER_TOPIC)
 @explains_patterns
 async def describe(
     names: tuple[str, ...], bootstrap: str, timeout: float, only_short: bool, as_json: bool
@@ -303,6 +194,7 @@ async def describe(
     from pegel_tools.health.diagnosis import describe_without_controller
     from pegel_tools.health.health import under_replicated
     from pegel_tools.health.reading import fresh_cluster, read_damage
+    from pegel_tools.many_topics import ManyTopics
 
     if not names and not only_short:
         raise click.UsageError(
@@ -317,18 +209,24 @@ async def describe(
         if only_short:
             await _describe_short(client, names, timeout, as_json, has_controller=undecided is None)
             return
-        for name in names:
-            if undecided is None:
-                topic = await client.admin.describe_topic(name, offsets=True, timeout=timeout)
-            else:
+        if undecided is not None:  # only a controller knows about moves and damage
+            for name in names:
                 topic = await describe_without_controller(client, name, timeout)
+                if as_json:
+                    print_json(_details(topic, topic.partitions))
+                else:
+                    _print_topic(topic, under_replicated([topic], ()))
+            return
+        async for some in ManyTopics(client, timeout).describe(names):
             if as_json:
-                print_json(_details(topic, topic.partitions))
-            elif undecided is not None:  # only a controller knows about moves and damage
-                _print_topic(topic, under_replicated([topic], ()))
-            else:
-                _print_topic(topic, await _short(client, [topic], timeout))
-                _print_damage(topic, await read_damage(client, [topic], timeout))
+                for topic in some:
+                    print_json(_details(topic, topic.partitions))
+                continue
+            short = await _short(client, some, timeout)
+            damage = await read_damage(client, some, timeout)
+            for topic in some:
+                _print_topic(topic, short)
+                _print_damage(topic, damage)
 
 
 async def _describe_short(
@@ -373,7 +271,7 @@ async def _describe_short(
 @topics.command()
 @click.argument("name")
 @cluster_options
-@_partitions_option(required=True, help="The new number of partitions.")
+@partitions_option(required=True, help="The new number of partitions.")
 @json_option()
 async def grow(name: str, bootstrap: str, timeout: float, partitions: int, as_json: bool) -> None:
     """Add partitions to a topic. From then on, keys are spread over all of them.
@@ -392,8 +290,8 @@ async def grow(name: str, bootstrap: str, timeout: float, partitions: int, as_js
 @topics.command()
 @click.argument("names", nargs=-1, required=True)
 @cluster_options
-@_partitions_option(help="The new number of partitions; it cannot be reduced.")
-@_replication_option(
+@partitions_option(help="The new number of partitions; it cannot be reduced.")
+@replication_option(
     help="The new number of replicas of each partition. The command waits until new replicas are "
     "in sync; the topic can be written throughout.",
 )
@@ -401,7 +299,7 @@ async def grow(name: str, bootstrap: str, timeout: float, partitions: int, as_js
 @preview_options("Change the topics.", default=True)
 @concurrent_option
 @limit_option
-@json_option(_ONE_PER_TOPIC)
+@json_option(ONE_PER_TOPIC)
 async def alter(
     names: tuple[str, ...],
     bootstrap: str,
@@ -420,7 +318,7 @@ async def alter(
     All changes are checked before the first is made.
 
     \b
-    pegel topics alter orders --set retention.ms=3600000 --unset cleanup.policy
+    pegel topics alter orders --set retention.ms=1h --unset cleanup.policy
     pegel topics alter orders --partitions 12
     pegel topics alter orders --replication 3 --limit 20MB/s
     """
@@ -435,9 +333,11 @@ async def alter(
 
     async with connect(bootstrap, timeout) as client:
         replicate = partial(change_replication, client, concurrent=concurrent, limit=limit)
-        for name in names:
-            await _check_changes(client, name, changes, partitions, replication, timeout)
-        if replication is not None:
+        if replication is None:
+            await _change_together(client, names, changes, partitions, timeout, execute=execute)
+        else:
+            for name in names:
+                await _check_changes(client, name, changes, partitions, timeout)
             for name in names[1:]:  # the first topic's plan is made before any change anyway
                 await replicate(name, replication, timeout, dry_run=True, quiet=True)
         for name in dict.fromkeys(names):
@@ -448,10 +348,10 @@ async def alter(
                     name, replication, timeout, dry_run=not execute, quiet=as_json
                 )
                 done |= {"replication": replication, "plan": plan_document(planned)}
-            if execute:
+            if execute and replication is not None:
                 await _make_changes(client, name, changes, partitions, timeout)
                 if replication == 1:
-                    warn_of_one_replica(name)
+                    await warn_of_one_replica(client, [name], timeout)
             if execute or replication is not None:
                 await check_minimum(client, name, changes, replication, timeout)
             if as_json:
@@ -462,15 +362,40 @@ async def alter(
         echo("nothing was changed; leave out --dry-run to carry out this plan")
 
 
+async def _change_together(
+    client: AsyncClient,
+    names: Sequence[str],
+    changes: Mapping[str, str | None],
+    partitions: int | None,
+    timeout: float,
+    *,
+    execute: bool,
+) -> None:
+    """Check the changes of all topics, and then make them. Raises the first refusal."""
+    from pegel_tools.many_topics import ManyTopics
+
+    many = ManyTopics(client, timeout)
+    settings = dict.fromkeys(names, changes) if changes else {}
+    counts = dict.fromkeys(names, partitions) if partitions else {}
+    for validate_only in (True, False) if execute else (True,):
+        for step in (
+            many.configure(settings, validate_only=validate_only),
+            many.grow(counts, validate_only=validate_only),
+        ):
+            if errors := [outcome.error async for outcome in step if outcome.error is not None]:
+                if not validate_only and len(names) > 1:
+                    errors[0].add_note("other topics may have been changed")
+                raise errors[0]
+
+
 async def _check_changes(
     client: AsyncClient,
     name: str,
     changes: Mapping[str, str | None],
     partitions: int | None,
-    replication: int | None,
     timeout: float,
 ) -> None:
-    """Raise the error with which the cluster would refuse these settings or partitions."""
+    """Raise the error with which the cluster would refuse these changes beside new replicas."""
     from pegel.errors import BrokerError
     from pegel.protocol.errors import ErrorCode
 
@@ -478,7 +403,7 @@ async def _check_changes(
         await _make_changes(client, name, changes, partitions, timeout, validate_only=True)
     except BrokerError as error:
         # New partitions will get the new number of replicas, for which the brokers may suffice.
-        if replication is None or error.code is not ErrorCode.INVALID_REPLICATION_FACTOR:
+        if error.code is not ErrorCode.INVALID_REPLICATION_FACTOR:
             raise
 
 
@@ -527,7 +452,7 @@ async def configs(name: str, **options: Unpack[ConfigOptions]) -> None:
 
     \b
     pegel topics configs orders --all
-    pegel topics configs orders --set retention.ms=3600000 --unset cleanup.policy
+    pegel topics configs orders --set retention.ms=1h --unset cleanup.policy
     """
     from pegel.admin.types import ConfigResourceType
 

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import AsyncIterator
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
 import click
 
-from pegel_tools.cli.shared.deleting import delete_each
+from pegel_tools.cli.shared.deleting import Deletion, each_by_itself, report_deletions
 from pegel_tools.cli.shared.options import cluster_options, connect, fail, json_option
 from pegel_tools.cli.shared.output import echo
 from pegel_tools.cli.shared.topic_patterns import expand_patterns
@@ -47,19 +48,22 @@ async def delete(
     pegel topics delete '^test-' --execute
     """
     from pegel.errors import TopicNotFoundError
+    from pegel_tools.many_topics import ManyTopics
 
     if execute is None:
         execute = not any(map(is_pattern, names))
     async with connect(bootstrap, timeout) as client:
         chosen = await expand_patterns(client, names, timeout, must_match=not if_exists)
-        if not execute:
+        if execute:
+            outcomes = ManyTopics(client, timeout).delete(chosen)
+            deletions: AsyncIterator[Deletion] = ((one.name, one.error) async for one in outcomes)
+        else:
             await _check_enabled(client.admin, timeout)
             await _warn_of_rights(client, chosen, timeout)
-        step = client.delete_topic if execute else partial(_check_topic, client.admin)
-        await delete_each(
+            deletions = each_by_itself(chosen, partial(_check_topic, client.admin, timeout=timeout))
+        await report_deletions(
             "topic",
-            chosen,
-            partial(step, timeout=timeout),
+            deletions,
             as_json=as_json,
             client=client,
             execute=execute,
@@ -90,6 +94,8 @@ async def _warn_of_rights(client: AsyncClient, names: list[str], timeout: float)
 
 
 async def _check_topic(admin: Admin, name: str, *, timeout: float) -> None:
+    from pegel.errors import PegelError
+
     topic = await admin.describe_topic(name, timeout=timeout)
     if topic.is_internal and all(p.leader >= 0 for p in topic.partitions):
-        fail(f"{name} is an internal topic, which can be deleted only if it is broken")
+        raise PegelError(f"{name} is an internal topic, which can be deleted only if it is broken")

@@ -9,8 +9,8 @@ import click
 import pytest
 
 from pegel.runtime.disk import RealDisk
-from pegel_broker.local_cluster import directory_lock as claiming
-from pegel_broker.local_cluster.directory_lock import claim, holder
+from pegel_tools.cli.shared import directory_lock as claiming
+from pegel_tools.cli.shared.directory_lock import claim, holder
 
 
 @pytest.mark.parametrize(

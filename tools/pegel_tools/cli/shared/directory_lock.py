@@ -6,6 +6,7 @@ import os
 import shlex
 import time
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -13,6 +14,8 @@ import click
 from pegel.runtime.disk import Lock, LockedError, RealDisk
 
 FILE = "up.lock"
+# `pegel down` locks this file for as long as it waits for `pegel up` to stop.
+STOP_FILE = "down.lock"
 NODE_LOCK = "node.lock"
 NODE_LOCKS = f"node-*/{NODE_LOCK}"
 # After `pegel up` was killed, its nodes exit by themselves, but not immediately.
@@ -31,8 +34,8 @@ def claim(directory: Path) -> Lock:
         quoted = shlex.quote(str(directory))
         raise click.ClickException(
             f"another `pegel up` (pid {error.holder}) is running the cluster in {directory}: stop "
-            f"it first (Ctrl-C there, or kill {error.holder}). To restart a single node that has "
-            f"stopped, use `pegel server --config {quoted}/node-N/server.properties`"
+            f"it first (Ctrl-C there, or `pegel down --data-dir {quoted}`). To restart a single "
+            f"node that has stopped, use `pegel server --config {quoted}/node-N/server.properties`"
         ) from None
     deadline = time.monotonic() + NODES_WAIT
     while running := _running(directory):
@@ -40,7 +43,18 @@ def claim(directory: Path) -> Lock:
             lock.close()
             raise click.ClickException(_who_runs(directory, running))
         time.sleep(0.05)
+    # A full disk could not create it later, and another user's file could not be tested.
+    with suppress(OSError):
+        (directory / STOP_FILE).touch()
     return lock
+
+
+def is_asked_to_stop(directory: Path) -> bool:
+    """Whether a `pegel down` is waiting for this directory's `pegel up`."""
+    try:
+        return holder(directory / STOP_FILE) is not None
+    except OSError:  # a cluster must outlive a failing disk
+        return False
 
 
 def runs(directory: Path, controllers: Iterable[int]) -> bool:
