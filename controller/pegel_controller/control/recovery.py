@@ -28,8 +28,9 @@ The controller waits for:
 A replica of the last known ELR that has synced all that it confirmed still has every committed
 record. If one reports that (``LogEnd.has_lost_nothing``), the controller waits for no particular
 replica, not even for those of the ELR. Disks may lie about flushes, so it still elects the best of
-the logs that contain the proven one. The other replicas get `timeout` seconds from the latest
-return or departure of a replica's broker. docs/contributing/correctness.md has the argument.
+the logs that contain the proven one and have not missed a deletion. The other replicas get
+`timeout` seconds from the latest return or departure of a replica's broker.
+docs/contributing/correctness.md has the argument.
 
 After a recovery of the quorum, every partition gets its leader in this way. The last known ELR then
 has all replicas that the recovered metadata took for complete, and any of them counts as the first.
@@ -256,7 +257,13 @@ class Recoveries:
                 return None
             ranking = self.ranking(proposed, key)
             complete = ends[next(r for r in ranking if r in proven)]
-            ranking = tuple(r for r in ranking if r in ends and _contains(ends[r], complete))
+            ranking = tuple(
+                r
+                for r in ranking
+                if r in ends
+                and _contains(ends[r], complete)
+                and (r in state.last_known_elr or not _would_undo_deletion(ends[r], complete))
+            )
             return self._election(proposed, key, ranking, Reason.SYNCED_REPLICA_RETURNED)
         round_.proven_since = None
         if state.elr:
@@ -320,6 +327,15 @@ def _contains(log: LogEnd, part: LogEnd) -> bool:
         epoch == part.last_epoch and next_start >= part.end_offset
         for (epoch, _), (_, next_start) in pairwise(log.recent_epochs)
     )
+
+
+def _would_undo_deletion(log: LogEnd, proven: LogEnd) -> bool:
+    """Whether ``log`` has records that the ``proven`` log has deleted.
+
+    That does not count if ``log`` knows of committed records that the proven log lacks, because the
+    proven replica's disk has then lied.
+    """
+    return log.start_offset < proven.start_offset and log.high_watermark <= proven.end_offset
 
 
 def _is_stale(state: PartitionState, end: LogEnd, ends: Collection[LogEnd]) -> bool:

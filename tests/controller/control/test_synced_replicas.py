@@ -158,3 +158,18 @@ def test_brokers_whose_sessions_end_together_all_stay_eligible():
     assert not h.create("t", min_insync_replicas="1").error
     h.let_pass(20)
     assert {*h.partition().elr} == {1, 2, 3}
+
+
+@pytest.mark.parametrize(("start", "committed", "leader"), [(0, 10, 2), (4, 10, 1), (0, 12, 1)])
+def test_a_longer_log_that_missed_a_deletion_wins_only_if_a_disk_has_lied(start, committed, leader):
+    h = Harness()
+    h.start(1, 2, 3)
+    assert not h.create("t", min_insync_replicas="2").error
+    for broker in (1, 2, 3):
+        h.kill(broker)
+    h.start(1, 2, boot="another")
+    (wanted,) = h.heartbeat(1).ends_wanted
+    h.report(1, LogEnd(*wanted, 0, 12, high_watermark=committed, start_offset=start))
+    h.report(2, LogEnd(*wanted, 0, 10, has_lost_nothing=True, start_offset=4))
+    h.let_pass(12, 1, 2)
+    assert h.partition().leader == leader

@@ -102,3 +102,30 @@ def test_committed_records_that_an_unclean_election_gives_up_are_set_aside():
         site.wait(1.0)
         assert [node.node_id for node in site.reports() if node.set_aside] == [4]
         site.check_records()
+
+
+def test_a_longer_log_that_missed_the_deletion_is_not_elected_after_a_power_cut():
+    """The old leader has a record that nobody copied, and its successor has written nothing."""
+    with _started(5, [5, 1, 2]) as site:
+        for follower in ("n1", "n2"):
+            site.cluster.network.cut("n5", follower)
+        site.do(_write_to_the_leader_alone(site))
+        site.wait(0.2)
+        site.switch_off(5)
+        for follower in ("n1", "n2"):
+            site.cluster.network.mend("n5", follower)
+        site.until("a new leader", lambda: site.partition.leader in {1, 2})
+        _trim(site)
+        for machine in site.nodes.values():
+            machine.down = 1
+            machine.power_off()
+        site.switch_on(*site.nodes)
+        site.wait(3.0)
+        site.until("an election", lambda: site.partition.leader > 0)
+        site.until_healthy()
+        assert read(site) == site.acknowledged[2:]
+
+
+async def _write_to_the_leader_alone(site):
+    async with site.client.producer(acks=1) as producer:
+        await producer.send(TOPIC, b"never committed", partition=0)
