@@ -43,7 +43,7 @@ HEARTBEAT_LATE_AFTER = 0.600
 # If an operation on its disk has not returned for this long (broker.disk.timeout.ms), a
 # broker asks to be fenced, so that others become leaders: it cannot acknowledge anything, or can
 # serve only what is in memory. It keeps its session, and returns as soon as the disk responds.
-# It keeps its partitions if the other brokers' disks are slow too, as when all share one device.
+# It keeps its partitions if no other replica is better off, as when all share one device.
 DISK_STALL_MAX = 10.0
 METADATA_WAIT_MS = 10_000
 METADATA_TIMEOUT = 15.0
@@ -109,7 +109,9 @@ class BrokerSession:
         # When a heartbeat first found that the disk had used up half of that time.
         self._disk_doubted_at = float("inf")
         self._disk_tried_at = float("-inf")
-        self._are_all_disks_slow = False  # according to the latest response
+        # The recent heartbeats that found a slow disk operation: their time, and its age.
+        self._disk_stalls: deque[tuple[float, float]] = deque()
+        self._should_keep_partitions = False  # according to the latest response
         self._applied_index = self.image.index
         # The latest fetched image, and the log end when this session started to fetch.
         self._fetched = self.image
@@ -287,7 +289,7 @@ class BrokerSession:
             may_wait=sent_at < self._may_wait_until,
             load=self._load_meter.read(),
             capacity=self._registration.capacity,
-            has_slow_disk=self._status.disk_stalled() >= self.disk_timeout / 4,
+            slow_disk_ms=self._slow_disk_ms(sent_at),
             replication=self._replication,
         )
         if self._awaits_successors and not request.may_wait:
@@ -331,7 +333,7 @@ class BrokerSession:
             # The call may have been repeated, so count from the first attempt to be safe.
             self._listener.on_lease(sent_at + response.lease_ms / 1000)
         self._listener.on_slow_brokers(response.slow_brokers)
-        self._are_all_disks_slow = response.are_all_disks_slow
+        self._should_keep_partitions = response.should_keep_partitions
         if response.should_try_disk and now >= self._disk_tried_at + self.disk_timeout / 4:
             self._disk_tried_at = now
             self._listener.try_disk()
@@ -381,6 +383,18 @@ class BrokerSession:
         now = self._world.clock.monotonic()
         return next_tick(now, self._interval) - now
 
+    def _slow_disk_ms(self, now: float) -> int:
+        """Return the longest slow disk operation of the last ``disk_timeout`` seconds, or 0.
+
+        The current operation alone would make a slow disk look fast whenever one has just begun.
+        """
+        stalls = self._disk_stalls
+        if (stalled := self._status.disk_stalled()) >= self.disk_timeout / 4:
+            stalls.append((now, stalled))
+        while stalls and stalls[0][0] < now - self.disk_timeout:
+            stalls.popleft()
+        return int(max((seconds for _, seconds in stalls), default=0.0) * 1000)
+
     def _wants_fence(self) -> bool:
         """Whether to ask for fencing, so that this broker does not lead.
 
@@ -398,9 +412,9 @@ class BrokerSession:
         # After a pause of this process, any disk operation in progress seems to have taken long.
         if stalled < self.disk_timeout or now - self._disk_doubted_at < self.disk_timeout / 4:
             return False
-        if self._are_all_disks_slow and not self.fenced:
+        if self._should_keep_partitions and not self.fenced:
             if self._log_limit.due("disks") is not None:
-                _log.warning("the disks of all brokers are slow: this broker keeps its partitions")
+                _log.warning("the disk is slow, but no replica is better off: keeping partitions")
             return False
         own = self._registration.broker_id
         others = any(b.eligible for i, b in self.image.brokers.items() if i != own)

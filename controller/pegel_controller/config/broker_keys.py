@@ -58,8 +58,8 @@ BROKER_CONFIGS = table([
               "Give leadership back to the preferred (first) replica of each partition."),
     ConfigKey("broker.disk.timeout.ms", _T.INT, "10000",
               "How long one disk operation may take before the broker hands over its leadership, "
-              "if another broker's disk responds. A large background sync gets another second for "
-              "every 2 MB.",
+              "if another replica's disk responds. A large background sync gets another second "
+              "for every 2 MB.",
               minimum=1),
     ConfigKey("broker.heartbeat.interval.ms", _T.INT, "400",
               "Time between heartbeats to the controller.", minimum=1),

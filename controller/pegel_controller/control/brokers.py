@@ -15,6 +15,7 @@ from pegel_controller.control.partitions import DETAIL_LENGTH_MAX
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.shutdowns import Shutdowns
 from pegel_controller.control.slow_brokers import SlowBrokers
+from pegel_controller.control.slow_disks import should_keep_partitions
 from pegel_controller.control.successors import Handicaps, Replica
 from pegel_controller.metadata.image import MetadataImage
 from pegel_controller.metadata.records import (
@@ -116,7 +117,7 @@ class BrokerControl:
         # in which case the controller can skip the search for slow brokers when it handles a
         # heartbeat.
         self._reporting_slow: set[int] = set()
-        self._slow_disks: set[int] = set()
+        self._slow_disks: dict[int, int] = {}  # each one's latest ``slow_disk_ms``
         # This maps each of the other controllers to the feature levels that it supports, or to None
         # if that controller has not been heard from.
         self.controllers: dict[int, levels.SupportedFeatures | None] = {}
@@ -286,10 +287,10 @@ class BrokerControl:
             self._reporting_slow.add(broker_id)
         else:
             self._reporting_slow.discard(broker_id)
-        if request.has_slow_disk:
-            self._slow_disks.add(broker_id)
+        if request.slow_disk_ms:
+            self._slow_disks[broker_id] = request.slow_disk_ms
         else:
-            self._slow_disks.discard(broker_id)
+            self._slow_disks.pop(broker_id, None)
         session.load = request.load
         self._judge_slowness(now, proposed)
         caught_up = request.applied_index >= session.serve_from_index
@@ -338,15 +339,19 @@ class BrokerControl:
         self, proposed: ProposedState, broker_id: int, response: HeartbeatResponse
     ) -> HeartbeatResponse:
         """Say how the other brokers' disks are doing, because they may be the same device."""
-        if not any(map(proposed.eligible, self._slow_disks)):
+        slow = self._slow_disks
+        if not slow:
             return response
-        others = [
-            session.is_inherited or other in self._slow_disks
+        should_try = any(other != broker_id and proposed.eligible(other) for other in slow)
+        if broker_id not in slow:
+            return replace(response, should_try_disk=should_try)
+        known = {
+            other: slow.get(other, 0)
             for other, session in self.sessions.items()
-            if other != broker_id and proposed.eligible(other)
-        ]
-        should_try = broker_id not in self._slow_disks
-        return replace(response, should_try_disk=should_try, are_all_disks_slow=all(others))
+            if proposed.eligible(other) and not session.is_inherited
+        }
+        should_keep = should_keep_partitions(proposed, broker_id, slow[broker_id], known)
+        return replace(response, should_try_disk=should_try, should_keep_partitions=should_keep)
 
     def _shut_down(
         self, now: float, proposed: ProposedState, broker_id: int, shortfalls: Iterable[Shortfall]

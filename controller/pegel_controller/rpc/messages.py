@@ -126,7 +126,8 @@ class HeartbeatRequest(Wire):
     `shortfalls`: of its followers, if it asks to be fenced or to shut down. `may_wait`: its
     shutdown may be put off until each of its partitions has a complete successor.
     `capacity`: as in the registration; controllers of 0.8.0 read it here.
-    `has_slow_disk`: an operation has taken a quarter of `broker.disk.timeout.ms` so far.
+    `slow_disk_ms`: the longest recent disk operation, or 0 if none has taken a quarter of
+    `broker.disk.timeout.ms`.
     `replication`: the broker's own settings for the replicas and the minimum of topics; None from
     a broker of 0.8.0.
     """
@@ -152,7 +153,7 @@ class HeartbeatRequest(Wire):
     load: ProcessorLoad = NO_LOAD
     capacity: Capacity = UNBOUNDED
     replication: tuple[tuple[str, str], ...] | None = None
-    has_slow_disk: bool = False
+    slow_disk_ms: int = 0
 
 
 @immutable
@@ -167,7 +168,7 @@ class HeartbeatResponse(Wire):
     `slow_brokers`: the controller's verdict. `cluster_time`: None if too few are compared.
     `awaits_successors`: the shutdown was put off, because it could lose acknowledged records.
     `should_try_disk`: another broker's disk is slow, so this broker has to find out about its own.
-    `are_all_disks_slow`: no other broker is known to be better off than this one.
+    `should_keep_partitions`: this broker's disk is slow, but no other replica is better off.
     """
 
     error: int = 0
@@ -184,7 +185,7 @@ class HeartbeatResponse(Wire):
     cluster_time: ClusterTime | None = None
     awaits_successors: bool = False
     should_try_disk: bool = False
-    are_all_disks_slow: bool = False
+    should_keep_partitions: bool = False
 
 
 @immutable

@@ -101,6 +101,39 @@ def test_brokers_keep_their_partitions_if_no_disk_is_better_off(is_shared) -> No
         told.until_healthy()
 
 
+def _slow_down(told: Story, assignment, flush_seconds) -> None:
+    """Put the topic "slow" in the place of "t", and then slow down the disks of some nodes."""
+    told.run(told.client.admin.delete_topic("t"))
+    told.run(told.client.admin.create_topic("slow", assignment=assignment))
+    told.waits_for_writes(1.0, topic="slow")
+    told.pass_time(10.0)
+    for n, seconds in flush_seconds.items():
+        told.cluster.nodes[n].disk.flush_seconds = seconds
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize(
+    ("assignment", "flush_seconds"),
+    [
+        pytest.param({0: [4, 5, 6], 1: [4, 5, 1]}, {4: 12.0, 5: 6.0, 6: 7.0}, id="all replicas"),
+        pytest.param({0: [4]}, {4: 16.0}, id="the only replica"),
+    ],
+)
+def test_a_lasting_slow_disk_fences_nobody_if_no_replica_is_better_off(assignment, flush_seconds):
+    with story(shape=Shape(nodes=max(flush_seconds), write_caching=True)) as told:
+        _slow_down(told, assignment, flush_seconds)
+        assert max(told.waits_for_writes(60.0, topic="slow")) < 1.0
+        assert told.cluster.image().partition("slow", 0).leader_epoch == 0
+
+
+@pytest.mark.ci
+def test_a_disk_that_hangs_is_found_among_slow_ones() -> None:
+    with story(shape=Shape(nodes=6, write_caching=True)) as told:
+        _slow_down(told, {0: [4, 5, 6]}, {4: 1000.0, 5: 1.5, 6: 1.5})
+        told.waits_for_writes(25.0, topic="slow")
+        assert [n for n, broker in told.cluster.image().brokers.items() if broker.fenced] == [4]
+
+
 def test_a_follower_with_a_slow_disk_does_not_count_as_disconnected() -> None:
     with story(shape=Shape(lag_ms=LAG_MS, write_caching=True)) as told:
         told.write(b"before")

@@ -93,6 +93,7 @@ class DirectoryCheckpoints:
         # Deleted logs that may still be listed in the checkpoint files.
         self._named: dict[tuple[str, int], None] = {}
         self._is_deleting = False  # whether the file ``DELETING_FILE`` may exist
+        self._is_trying = False  # see ``try_disk``
         self._awaited: list[Callable[[], None]] = []
         self._awaited_handle: asyncio.Handle | None = None
         self._dirty_epochs: dict[LogState, None] = {}
@@ -174,6 +175,17 @@ class DirectoryCheckpoints:
 
         if contents or done is not None:
             self.directory.run("background", write, written)
+
+    def try_disk(self) -> None:
+        """Write a checkpoint although nothing has changed, unless such a write is under way."""
+
+        def done(_result: None) -> None:
+            self._is_trying = False
+
+        if not self._is_trying:
+            self._is_trying = True
+            self.mark(HIGH_WATERMARK_FILE)
+            self.write_checkpoints(done)
 
     def when_written(self, call: Callable[[], None]) -> None:
         """Call ``call`` once the changed checkpoint files are written.

@@ -261,8 +261,7 @@ class LogManager:
     def try_disks(self) -> None:
         """Write and sync a checkpoint, because only an operation can show that a disk hangs."""
         for checkpoints in self._checkpoints:
-            checkpoints.mark(HIGH_WATERMARK_FILE)
-            checkpoints.write_checkpoints()
+            checkpoints.try_disk()
 
     @property
     def is_full(self) -> bool:
