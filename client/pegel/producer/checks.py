@@ -9,16 +9,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from itertools import repeat
+from operator import add
 from typing import Any, TypeVar, cast
 
 from pegel.config import MAX_BATCH_BYTES
 from pegel.errors import RecordTooLargeError
 from pegel.producer.batch import RECORD_OVERHEAD
-from pegel.producer.headers import HEADER_OVERHEAD, usual_size
+from pegel.producer.headers import HEADER_OVERHEAD, usual_size, usual_sizes
 from pegel.runtime.integers import as_int
 from pegel.runtime.parsing.times import LIKE_SECONDS, to_milliseconds
 from pegel.runtime.plurals import no_partition
-from pegel.types import GivenHeaders, Headers, check_partition_number
+from pegel.types import Headers, check_partition_number
 
 T = TypeVar("T")
 
@@ -66,16 +67,9 @@ def as_headers(headers: Any) -> Headers:
     return pairs
 
 
-def column_as_headers(column: Sequence[GivenHeaders]) -> list[Headers]:
-    """Like ``as_headers``, for each record. Neighbours that share their headers still do."""
-    found: list[Headers] = []
-    last: object = ()
-    pairs: Headers = ()
-    for each in column:
-        if each is not last:
-            last, pairs = each, as_headers(each)
-        found.append(pairs)
-    return found
+def column_as_headers(column: Sequence[Any]) -> Sequence[Headers]:
+    """Like ``as_headers``, for each record."""
+    return list(map(as_headers, column)) if -1 in usual_sizes(column) else column
 
 
 def record_size(value: bytes | None, key: bytes | None, headers: Headers) -> int:
@@ -152,11 +146,8 @@ def record_sizes(
         pairs = zip(values, given, strict=False)
         sizes = [RECORD_OVERHEAD + len(value or b"") + len(key or b"") for value, key in pairs]
     if headers is not None:
-        last, extra = None, 0
-        for index, each in enumerate(headers):
-            if each is not last or not index:  # neighbours often share their headers
-                last, extra = each, _headers_size(each)
-            sizes[index] += extra
+        extras = usual_sizes(headers)
+        sizes = list(map(add, sizes, map(_headers_size, headers) if -1 in extras else extras))
     largest = max(sizes)
     if largest > MAX_BATCH_BYTES:
         raise _too_large(largest)

@@ -25,6 +25,18 @@ def usual_size(headers: Any) -> int:
     return size
 
 
+def usual_sizes(column: Any) -> list[int]:
+    """Like ``usual_size``, for each record."""
+    sizes: list[int] = []
+    last: object = None
+    size = -1
+    for headers in column:
+        if headers is not last:  # neighbours often share their headers
+            last, size = headers, usual_size(headers)
+        sizes.append(size)
+    return sizes
+
+
 def frozen(headers: Any) -> Headers:
     """Copy headers: a program may reuse its list before the record is sent."""
     if not headers:
