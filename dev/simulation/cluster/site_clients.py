@@ -7,6 +7,7 @@ from dataclasses import replace
 import pegel
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
 from pegel import TopicPartition
+from pegel.producer import unclosed
 
 PLACE = TopicPartition(TOPIC, 0)
 # A reader has everything once it gets nothing for this many seconds.
@@ -62,6 +63,8 @@ class Teller:
             return await made.__aenter__()
 
         self._producer = self._cluster.complete(self._loop, begin(), 30.0)
+        # The end of the real process must not report what a simulated one has left open.
+        unclosed.forget(self._producer._sender)
 
     def write(self, value: bytes, *, commits: bool) -> None:
         async def transact() -> None:
