@@ -163,12 +163,17 @@ def pegel() -> None:
 
 # Other errors of the system are bugs of the command, which should have expected them.
 _FOR_THE_USER = {errno.ENOSPC, errno.EDQUOT, errno.EROFS}
+# These commands spend most of their time on imports, in which the collector would find no garbage.
+_BRIEF = {"topics", "groups", "transactions", "users", "rights", "quotas", "explain", "down"}
+_ALLOCATIONS_OF_A_START = 200_000
 
 
 def main() -> None:
     """Entry point. Exit codes: 0 done, 1 failed, 2 wrong usage."""
     if os.getpid() == 1:  # in a container
         exit_on_sigterm(128 + signal.SIGTERM)
+    if _BRIEF.intersection(sys.argv[1:2]):
+        gc.set_threshold(_ALLOCATIONS_OF_A_START)
     atexit.register(gc.freeze)  # Python would take every module apart, for memory that goes anyway
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):  # a terminal may not support all characters
