@@ -545,7 +545,7 @@ def test_errors_that_prevent_a_start_say_what_to_do(tmp_path: Path) -> None:
     whole = meta.read_bytes()
     meta.write_text("hi")
     said = _refusal(_pegel(*up))
-    assert "line 'hi' has no '='; restore it from a backup, or create it again" in said
+    assert "line 1: 'hi' is not key=value; restore it from a backup, or create it again" in said
     lines = said.partition("with a line for each of: ")[2].split()
     assert sorted(lines)[0].encode() in whole, "its cluster.id is the right one"
     meta.write_text("\n".join(lines) + "\n")
