@@ -58,7 +58,6 @@ from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
 from pegel.consumer.reading.deserialized import Deserializers
 from pegel.consumer.topics import parse_topics
 from pegel.errors import ClosedError, PegelError
-from pegel.other_clients import names_our_arguments
 from pegel.producer import unclosed
 from pegel.producer.intercepted import InterceptedProducer
 from pegel.producer.interceptors import ProducerInterceptor
@@ -69,6 +68,7 @@ from pegel.runtime.arguments import as_timeout, check_number
 from pegel.runtime.clock import RealClock
 from pegel.runtime.integers import as_int
 from pegel.runtime.network import RealNetwork
+from pegel.runtime.other_clients import names_our_arguments
 from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.timeouts import time_limit_at
 from pegel.security.credentials import Credentials

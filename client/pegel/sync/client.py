@@ -29,11 +29,11 @@ from pegel.config import (
 )
 from pegel.consumer.group.hooks import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
-from pegel.other_clients import names_our_arguments
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer
 from pegel.runtime.arguments import check_number
 from pegel.runtime.integers import as_int
+from pegel.runtime.other_clients import names_our_arguments
 from pegel.runtime.sigterm import SIGTERM
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls
