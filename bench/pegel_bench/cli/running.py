@@ -15,6 +15,9 @@ from pegel_bench.shared.options import (
     INTERRUPTED,
     LIMIT_MISSED,
     METRICS_PORT,
+    RUN_FAILED,
+    UNFINISHED,
+    WRONG_OPTION,
     bootstrap_source,
     check_files,
     how_to_start_own,
@@ -22,7 +25,8 @@ from pegel_bench.shared.options import (
     write_results,
 )
 from pegel_tools.cli.shared.login import chosen_login
-from pegel_tools.cli.shared.options import chosen_tls, fail, parse_settings
+from pegel_tools.cli.shared.options import chosen_tls, parse_settings
+from pegel_tools.cli.shared.output import echo
 from pegel_tools.sizes import size_text
 
 if TYPE_CHECKING:
@@ -47,12 +51,12 @@ def run(
     ``about`` is printed first, to announce what will be measured. ``setup`` is for the report,
     and defaults to the options.
 
-    Exit codes: 0 done, 1 failed or records lost, 3 a limit missed, 130 interrupted (after the
-    partial results).
+    The exit codes are in ``shared.options``. An interrupted run reports its partial results.
     """
     from rich.console import Console
 
-    from pegel.errors import PegelError
+    from pegel.errors import BrokerError, PegelError
+    from pegel.protocol.errors import ErrorCode
     from pegel.testing import ClusterError
     from pegel_bench.probes import costs
     from pegel_bench.probes.flush_time import flush_ms
@@ -61,6 +65,7 @@ def run(
     from pegel_bench.results.limits import Limits
     from pegel_bench.run.bench import Bench, Watcher
     from pegel_bench.run.fleet import Interrupt
+    from pegel_bench.shared.errors import WrongOptionError
     from pegel_bench.systems.durability import planned, waits_for_disk
     from pegel_bench.systems.targets import kill_own, targets
 
@@ -75,7 +80,7 @@ def run(
     plan = _plan(options)
     bench: Bench | None = None
     found: list[Target] = []
-    problem = ""
+    problem, is_mistake = "", False
     if about:
         console.print(about, highlight=False, markup=False, soft_wrap=True)
     with contextlib.ExitStack() as stack:
@@ -132,6 +137,9 @@ def run(
             work(bench)
         except (PegelError, ClusterError, OSError) as error:
             problem = _explain(error, has_begun=bench is not None)
+            is_mistake = isinstance(error, WrongOptionError) or (
+                isinstance(error, BrokerError) and error.code == ErrorCode.INVALID_CONFIG
+            )
         except (KeyboardInterrupt, SystemExit):  # the console exits if its pipe is closed
             interrupt.asked = True
         interrupt.end()
@@ -141,21 +149,25 @@ def run(
     limits = Limits(options.max_p99_ms, options.min_mb_per_s, options.min_records_per_s)
     try:
         if bench is not None and (bench.report.rows or not problem):
+            bench.report.error = problem
             bench.report.goals += limits.goals(bench.report)
             told = _report(options, console, bench)
     finally:
         if bench is not None:
             _name_leftovers(bench)
     if problem:
-        fail(problem)
+        echo(f"pegel: {problem}", err=True)
+        has_failures = bench is not None and bench.report.failures
+        sys.exit(WRONG_OPTION if is_mistake and not has_failures else RUN_FAILED)
     if interrupt.asked:
         measured = bench is not None and bench.report.rows
         left = "the results above are partial" if measured else "nothing was measured"
         click.echo(f"pegel: interrupted: {left}", err=True)
         sys.exit(INTERRUPTED)
-    if not told or bench is None or bench.leftovers or not bench.report.ok:
-        sys.exit(1)
-    sys.exit(_check_limits(bench) if limits != Limits() else 0)
+    if bench is None or not bench.report.ok:
+        sys.exit(RUN_FAILED)
+    code = _check_limits(bench) if limits != Limits() else 0
+    sys.exit(code or (UNFINISHED if bench.leftovers or not told else 0))
 
 
 def _check_limits(bench: Bench) -> int:
@@ -298,13 +310,15 @@ def _report(options: Shared, console: Console, bench: Bench) -> bool:
         )
         if path
     }
-    if options.as_json:
-        print_json(files.document(report))
-    else:
-        at_a_glance = options.at_a_glance and report.rows
-        (glance if at_a_glance else table).show(console, report)
-        costs.show(console, report)
-        goals.show(console, report)
-    for path in filter(written.get, written):
-        console.print(f"wrote {path}", highlight=False, markup=False)
+    # Printing exits if a pipe is closed, with a code that says nothing about the run.
+    with contextlib.suppress(SystemExit):
+        if options.as_json:
+            print_json(files.document(report))
+        else:
+            at_a_glance = options.at_a_glance and report.rows
+            (glance if at_a_glance else table).show(console, report)
+            costs.show(console, report)
+            goals.show(console, report)
+        for path in filter(written.get, written):
+            console.print(f"wrote {path}", highlight=False, markup=False)
     return all(written.values())

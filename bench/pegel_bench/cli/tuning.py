@@ -12,6 +12,7 @@ from pegel_bench.cli.shared import Shared
 from pegel_bench.cli.units import Seconds
 from pegel_bench.shared.options import (
     ACKS,
+    UNFINISHED,
     OutputFile,
     check_drivers,
     choices,
@@ -164,4 +165,4 @@ def profile(
         raise SystemExit(130) from None
     write_table(found)
     if svg_file is not None and not write_results(svg_file, lambda p: write_flames(found, p)):
-        raise SystemExit(1)
+        raise SystemExit(UNFINISHED)

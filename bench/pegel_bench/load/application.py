@@ -290,7 +290,6 @@ class _Application:
 
     def _finish(self) -> None:
         spec, result, now = self._spec, self._result, time.perf_counter()
-        self._tell()
         for number in sorted(self._unanswered):
             self._give_up(number, "unanswered at the end")
         result.interrupted = self._control.stopped
@@ -298,12 +297,13 @@ class _Application:
         result.behind_ms = self._behind.histogram.at(99) / 1000
         result.shortest_unacknowledged_ms = self._acknowledged.close(now)
         self._consumed.close(now)
+        self._tell()
         result.histogram = self._acknowledged.encode()
         result.second_histogram = self._consumed.encode()
         if not result.sent:
             return
         began = self._due[self._warm_count]
-        result.stop_clock(spec, self._last_answer - began)
+        result.stop_clock(spec, began, self._last_answer)
         result.reading_seconds = max(0.0, self._last_read - began - result.seconds)
         result.seconds += result.reading_seconds
         result.cpu_seconds = time.process_time() - self._cpu

@@ -6,7 +6,6 @@ import sys
 from dataclasses import replace
 from typing import TypeVar
 
-from pegel.errors import PegelError
 from pegel.protocol.record_batch.batch import HEADER_SIZE
 from pegel_bench.load.libraries.meter import CALL
 from pegel_bench.load.spec import (
@@ -18,6 +17,7 @@ from pegel_bench.load.spec import (
     TransactionLoad,
     WriteLoad,
 )
+from pegel_bench.shared.errors import WrongOptionError
 from pegel_tools.sizes import size_text
 
 NOTE = "stopped early to stay within the byte budget (--budget, and the free disk space)"
@@ -39,7 +39,7 @@ def fitted(spec: _Write, budget: int, processes: int = 1) -> _Write:
     each = _stored_bytes(spec)
     allowed = int(budget / each)
     if (needed := _least_records(spec, processes)) > allowed:
-        raise PegelError(
+        raise WrongOptionError(
             f"this load needs {size_text(needed * each)}, but its budget is "
             f"{size_text(budget)}: write fewer or smaller records, free disk space on the "
             "brokers, or raise --budget"

@@ -113,6 +113,7 @@ class Meter:
 
     def finish(self) -> LoadResult:
         result = self.result
+        result.began_at = self._started
         result.seconds = max(self._last - self._started, 1e-9) if self._started else 0.0
         result.requests = self.latencies.histogram.count
         result.histogram = self.latencies.encode()

@@ -59,7 +59,7 @@ class Control:
 
     def progress(self, phase: str, **figures: object) -> None:
         self.progress_due = time.perf_counter() + PROGRESS_EVERY
-        self.emit("progress", phase=phase, at=time.monotonic(), **figures)
+        self.emit("progress", phase=phase, at=time.perf_counter(), **figures)
         self.poll()
 
     def emit(self, event: str, **fields: object) -> None:

@@ -194,6 +194,7 @@ class _RawEndToEnd(RawProduce):
         deadline = time.perf_counter() + self.spec.drain
         while any(self._awaited()) and time.perf_counter() < deadline:
             self._poll(0.05, None)
+            self._tick(time.perf_counter())
         if not self.control.stopped:
             self.result.unread = len(list(self._awaited())) * self.spec.batch_records
 

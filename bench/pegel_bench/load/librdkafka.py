@@ -12,12 +12,13 @@ from pegel.errors import PegelError
 from pegel_bench.load.access import of_librdkafka
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.budget import Allowance
-from pegel_bench.load.control import Control
+from pegel_bench.load.control import PROGRESS_EVERY, Control
 from pegel_bench.load.ledger import Ledger
 from pegel_bench.load.replication import await_replicas
 from pegel_bench.load.spec import LoadResult, ProduceLoad
 from pegel_bench.load.values import Values
 from pegel_bench.load.verification import check
+from pegel_bench.shared.processes import total_cpu_seconds
 
 _CHUNK = 2_000
 _CLOSE_WAIT = 30.0
@@ -74,6 +75,21 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
     warm_end, end = now + (0 if spec.records else spec.warm_up), float("inf")
     started = 0.0
     number = warm = queued = 0
+    broker_cpu = 0.0
+
+    def tick() -> None:
+        if control.due(time.perf_counter()):
+            sent = queued - warm if started else 0
+            # The queue holds up to a million records, which are not written yet.
+            written_now = max(0, sent - len(producer) - failed)
+            control.progress(
+                "measure" if started else "warm-up",
+                sent=sent if spec.acks else written_now,
+                acknowledged=written_now if spec.acks else 0,
+                bytes=result.bytes * written_now // max(1, sent),
+                failed=failed,
+            )
+
     while now < end and not control.stopped:
         if not started and (now >= warm_end or allowance.is_spent):
             allowance.end_warm_up()
@@ -81,7 +97,8 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
             with contextlib.closing(BlockingClient(spec.bootstrap)) as client:
                 # Work that is left over from the warm-up must not be measured.
                 await_replicas(client, spec.topic, written, spec.drain)
-            started = time.perf_counter()
+            broker_cpu = total_cpu_seconds(spec.pids)
+            started = result.began_at = time.perf_counter()
             end, warm = end if spec.records else started + spec.seconds, queued
         if not allowance.take(chunk):
             if started:
@@ -101,19 +118,14 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
             result.bytes += sum(map(len, values[:taken]))
         producer.poll(0.005 if taken < len(values) else 0)
         now = time.perf_counter()
-        if control.due(now):
-            measured = queued - warm if started else 0
-            control.progress(
-                "measure" if started else "warm-up",
-                sent=measured,
-                acknowledged=measured,
-                bytes=result.bytes,
-                failed=failed,
-            )
+        tick()
         if 0 < spec.max_bytes <= result.bytes or 0 < spec.records <= queued:
             break
     result.notes += allowance.notes
-    if left := producer.flush(_CLOSE_WAIT):
+    deadline = time.perf_counter() + _CLOSE_WAIT
+    while (left := producer.flush(PROGRESS_EVERY)) and time.perf_counter() < deadline:
+        tick()
+    if left:
         result.notes.append(f"{left} records were still not delivered after {_CLOSE_WAIT:g} s")
         producer.purge()  # so that ``on_failed`` reports which
         producer.flush(_CLOSE_WAIT)
@@ -123,11 +135,18 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
     result.sent = queued - warm if started else 0
     result.failed = failed
     result.acknowledged = result.sent - result.failed if spec.acks else 0
-    _look(spec, control, written, result)
+    result.bytes = result.bytes * result.written // max(1, result.sent)
+    _look(spec, control, written, result, broker_cpu)
     return result
 
 
-def _look(spec: ProduceLoad, control: Control, written: Counter[int], result: LoadResult) -> None:
+def _look(
+    spec: ProduceLoad,
+    control: Control,
+    written: Counter[int],
+    result: LoadResult,
+    broker_cpu: float,
+) -> None:
     """Wait for the replicas, then read the log back. Raises OSError, PegelError."""
     ledger = Ledger()
     for partition, records in written.items():
@@ -143,6 +162,7 @@ def _look(spec: ProduceLoad, control: Control, written: Counter[int], result: Lo
                 result.replication_seconds = seconds
             else:
                 result.seconds += seconds
+        result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - broker_cpu
         check(client, spec, control, ledger, result)
     finally:
         client.close()

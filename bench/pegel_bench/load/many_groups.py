@@ -208,7 +208,10 @@ class _Grouping:
         deadline = time.perf_counter() + spec.drain
         while any(m.waiting for m in self._members) and time.perf_counter() < deadline:
             self._poll(_IDLE_WAIT)
+            self._tell("measure")
+        self._tell("measure", is_last=True)
         result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - broker_cpu
+        result.began_at = measured_from
         result.seconds = max(self._last_answer - measured_from, 1e-9)
         for member in self._members:
             for _, due, measured in member.waiting:
@@ -266,8 +269,8 @@ class _Grouping:
         if due is not None:
             self._latencies.give_up(due)
 
-    def _tell(self, phase: str) -> None:
-        if self._control.due(time.perf_counter()):
+    def _tell(self, phase: str, *, is_last: bool = False) -> None:
+        if is_last or self._control.due(time.perf_counter()):
             self._control.progress(
                 phase,
                 acknowledged=self._result.acknowledged,

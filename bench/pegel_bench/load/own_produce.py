@@ -16,6 +16,7 @@ from pegel.config import Compression
 from pegel.errors import PegelError
 from pegel.producer.checks import record_sizes
 from pegel.producer.producer import Producer
+from pegel.runtime.timeouts import end_tasks
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.budget import Allowance
@@ -73,12 +74,12 @@ class _OwnProduce:
         cpu = time.process_time()
         with asyncio.Runner(loop_factory=self._loop_factory) as runner:
             runner.run(self._work())
-        self._tell()  # the final figures, before the check takes its time
         result.cpu_seconds = time.process_time() - cpu
         result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - self._broker_cpu
         if self._measuring:
-            result.stop_clock(spec, self._last_answer - self._started)
+            result.stop_clock(spec, self._started, self._last_answer)
         result.shortest_unacknowledged_ms = self._latencies.close(time.perf_counter())
+        self._tell()  # the final figures, before the check takes its time
         result.histogram = self._latencies.encode()
         result.errors, result.interrupted = self._errors, self._control.stopped
         result.behind_ms = self._behind.histogram.at(99) / 1000
@@ -117,6 +118,7 @@ class _OwnProduce:
                     delivery_timeout=spec.drain,
                 )
                 producers.append(await stack.enter_async_context(producer))
+            stack.push_async_callback(end_tasks, [asyncio.create_task(self._keep_telling())])
             if spec.rate > 0:
                 await self._open_loop(producers)
             else:
@@ -256,6 +258,12 @@ class _OwnProduce:
         self._allowance.end_warm_up()
         self._broker_cpu = total_cpu_seconds(self._spec.pids)
         self._started = self._last_answer = now
+
+    async def _keep_telling(self) -> None:
+        """Report progress even while every call waits, as in a stall."""
+        while True:
+            await asyncio.sleep(self._control.progress_due - time.perf_counter())
+            self._tick(time.perf_counter())
 
     def _tick(self, now: float) -> None:
         if self._control.due(now):

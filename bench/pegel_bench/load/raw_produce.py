@@ -421,14 +421,14 @@ class RawProduce:
 
     def _finish(self) -> None:
         result, spec = self.result, self.spec
-        self._tell()  # the final figures, before the check takes its time
         for link in self._links:
             if not link.closed:
                 self._selector.unregister(link.socket)
                 link.socket.close()
         if self._measuring:
-            result.stop_clock(spec, self._last_answer - self._started)
+            result.stop_clock(spec, self._started, self._last_answer)
         result.shortest_unacknowledged_ms = self.latencies.close(time.perf_counter())
+        self._tell()  # the final figures, before the check takes its time
         result.histogram = self.latencies.encode()
         result.errors = dict(self._errors)
         if spec.rate > 0:

@@ -183,12 +183,15 @@ class _Sharing:
             for frame in frames:
                 (self._on_heartbeat if is_heart else self._on_job)(worker, frame, now)
         if self._control.due(now):
-            self._control.progress(
-                "measure" if self._began else "warm-up",
-                acknowledged=self._result.acknowledged,
-                buckets=self._latencies.buckets,
-                latency_sum=self._latencies.total,
-            )
+            self._tell()
+
+    def _tell(self) -> None:
+        self._control.progress(
+            "measure" if self._began else "warm-up",
+            acknowledged=self._result.acknowledged,
+            buckets=self._latencies.buckets,
+            latency_sum=self._latencies.total,
+        )
 
     def _send(self, link: Link, request: Message, version: int) -> None:
         link.unsent.extend(map(memoryview, encode_request(request, version, 1, CLIENT_ID)))
@@ -225,7 +228,7 @@ class _Sharing:
             # Without another job, the broker has waited for one.
             self._latencies.add(now - worker.asked)
             self._result.acknowledged += 1
-            self._result.seconds = now - self._began
+            self._result.began_at, self._result.seconds = self._began, now - self._began
         worker.job = offsets[0] if offsets else None
         if worker.job is not None and self._done[worker.job]:
             self._result.doubled += 1
@@ -233,6 +236,7 @@ class _Sharing:
 
     def _finish(self) -> None:
         result, spec = self._result, self._spec
+        self._tell()
         result.cpu_seconds = time.process_time() - self._cpu
         result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - self._broker_cpu
         result.interrupted = self._control.stopped

@@ -266,6 +266,7 @@ class LoadResult:
     """The measurements of one worker. ``histogram`` is for ``latencies.merge``, in microseconds.
 
     Attributes:
+        began_at: ``time.perf_counter()`` at the first measured send; 0 if nothing was measured.
         seconds: from the first measured send to the last measured response, plus ``idle_seconds``.
         idle_seconds: at a fixed rate, from that response until the next request would be due.
         reading_seconds: what Pegel's consumers add to ``seconds`` after the producers are done.
@@ -290,6 +291,7 @@ class LoadResult:
         intervals: see ``Row``. The parent process adds them.
     """
 
+    began_at: float = 0.0
     seconds: float = 0.0
     idle_seconds: float = 0.0
     reading_seconds: float = 0.0
@@ -324,11 +326,17 @@ class LoadResult:
     # For a probe: (monotonic time of an acknowledgement, how long it took).
     series: list[tuple[float, float]] = field(default_factory=list)
 
-    def stop_clock(self, load: Load, answered_after: float) -> None:
+    def stop_clock(self, load: Load, began_at: float, answered_at: float) -> None:
         """Set the length of the measurement, which includes the pause after the last request."""
+        self.began_at, answered_after = began_at, answered_at - began_at
         self.seconds = max(answered_after, load.scheduled_seconds(self.requests), 1e-9)
         self.idle_seconds = self.seconds - answered_after
         self.sent_rate = min(self.sent_rate, load.rate)
+
+    @property
+    def written(self) -> int:
+        """The records that were acknowledged or, with acks=0, sent without an error."""
+        return self.acknowledged or max(0, self.sent - self.failed)
 
     @property
     def seconds_until_replicated(self) -> float:

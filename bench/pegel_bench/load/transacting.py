@@ -13,6 +13,7 @@ import uvloop
 import pegel
 from pegel.config import Compression
 from pegel.errors import PegelError
+from pegel.runtime.timeouts import end_tasks
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.budget import Allowance
@@ -51,8 +52,10 @@ class _Transacting:
         uvloop.run(self._work())
         result.cpu_seconds = time.process_time() - cpu
         result.broker_cpu_seconds = total_cpu_seconds(spec.pids) - self._broker_cpu
+        result.began_at = self._begins if self._last_commit else 0.0
         result.seconds = max(self._last_commit - self._begins, 1e-9)
         result.shortest_unacknowledged_ms = self._latencies.close(time.perf_counter())
+        self._tell(is_measuring=True)
         result.histogram = self._latencies.encode()
         result.interrupted = self._control.stopped
         result.notes += self._allowance.notes
@@ -72,6 +75,7 @@ class _Transacting:
             )
             for i, client in enumerate(clients)
         ]
+        watching: list[asyncio.Task[None]] = []
         try:
             for producer in producers:  # get every producer id before the measurement starts
                 await producer.__aenter__()
@@ -79,11 +83,12 @@ class _Transacting:
             self._begins = time.perf_counter() + spec.warm_up
             self._ends = self._begins + spec.seconds
             own = spec.own_partitions
+            watching.append(asyncio.create_task(self._watch()))
             await asyncio.gather(
-                *(self._write(producer, own[i % len(own)]) for i, producer in enumerate(producers)),
-                self._watch(),
+                *(self._write(producer, own[i % len(own)]) for i, producer in enumerate(producers))
             )
         finally:
+            await end_tasks(watching)
             for producer in producers:
                 await producer.close()
             for client in clients:
@@ -136,20 +141,21 @@ class _Transacting:
 
     async def _watch(self) -> None:
         """Report progress, and read the brokers' CPU time when the measurement starts."""
-        result = self._result
-        while (now := time.perf_counter()) < self._ends and not self._control.stopped:
-            if self._spec.max_bytes and result.bytes >= self._spec.max_bytes:
-                return
-            measuring = now >= self._begins
-            if measuring and not self._broker_cpu:
+        while True:
+            now = time.perf_counter()
+            if now >= self._begins and not self._broker_cpu:
                 self._broker_cpu = total_cpu_seconds(self._spec.pids)
-            self._control.progress(
-                "measure" if measuring else "warm-up",
-                sent=result.sent,
-                acknowledged=result.acknowledged,
-                bytes=result.bytes,
-                failed=result.failed,
-                buckets=self._latencies.buckets,
-                latency_sum=self._latencies.total,
-            )
+            self._tell(is_measuring=now >= self._begins)
             await asyncio.sleep(min(0.25, max(0.0, self._begins - now) or 0.25))
+
+    def _tell(self, *, is_measuring: bool) -> None:
+        result = self._result
+        self._control.progress(
+            "measure" if is_measuring else "warm-up",
+            sent=result.sent,
+            acknowledged=result.acknowledged,
+            bytes=result.bytes,
+            failed=result.failed,
+            buckets=self._latencies.buckets,
+            latency_sum=self._latencies.total,
+        )

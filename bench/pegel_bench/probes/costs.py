@@ -19,6 +19,7 @@ from pathlib import Path
 
 from pegel.errors import PegelError
 from pegel_bench.load.spec import LoadResult
+from pegel_bench.shared.errors import WrongOptionError
 from pegel_bench.shared.processes import run_to_end
 
 # Not a round number, so that sampling does not coincide with timers.
@@ -67,7 +68,7 @@ class Costs:
 def check() -> None:
     """Raises PegelError if neither tool is installed."""
     if shutil.which("perf") is None and shutil.which("strace") is None:
-        raise PegelError("--costs needs perf or strace: install one of them")
+        raise WrongOptionError("--costs needs perf or strace: install one of them")
 
 
 def observe(load: Callable[[], LoadResult], pids: Sequence[int]) -> Costs:

@@ -36,6 +36,7 @@ _LOAD_TITLES = {
 _OVER_TIME = {
     MEGABYTES: "Throughput in each interval",
     P50._replace(name="mean_ms"): "Mean latency in each interval",
+    CONSUMED_P50._replace(name="consumed_mean_ms"): "Mean time until a consumer has a record",
 }
 _WITH_PERCENTILES = ("latency", "end-to-end", "impaired")
 
@@ -209,7 +210,7 @@ def _over_time(report: Report, rows: Sequence[Row]) -> Iterator[str]:
     """Throughput and latency in the course of each round, so that a stall can be seen."""
     for about, alike in _split(rows, lambda row: case_words(row.case, "acks")).items():
         for figure, title in _OVER_TIME.items():
-            drawn = [row for row in alike if len(_interval_points(row, figure)) > 1]
+            drawn = [row for row in alike if row.intervals[1:] and _interval_points(row, figure)]
             lines = [
                 svg.Curve(_interval_points(row, figure), *_style(report, row), []) for row in drawn
             ]
@@ -223,9 +224,9 @@ def _over_time(report: Report, rows: Sequence[Row]) -> Iterator[str]:
 
 
 def _interval_points(row: Row, figure: Figure) -> list[tuple[float, float]]:
-    """Return the figure's value at the end of each interval that has one."""
+    """Return the figure's value at the start and the end of each interval that has one."""
     having = [one for one in row.intervals if figure.name in one]
-    return [(one["start_s"] + one["seconds"], one[figure.name]) for one in having]
+    return [(one["start_s"] + at, one[figure.name]) for one in having for at in (0, one["seconds"])]
 
 
 def _sweep(report: Report, rows: Sequence[Row]) -> Iterator[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 from pegel_bench.results.result import Report, Row, figure_summary, grouped
@@ -15,8 +15,14 @@ def listed(values: Any) -> str:
 
 
 def conditions(report: Report) -> str:
-    """A sentence on the records, one on the cluster, and one for each target that lacks brokers."""
-    sentences = [", ".join(_records(report)), ", ".join(_cluster(report)), *_outages(report)]
+    """Sentences on the records, the cluster, the connections, the settings and missing brokers."""
+    sentences = [
+        ", ".join(_records(report)),
+        ", ".join(_cluster(report)),
+        _security(report),
+        *_settings(report),
+        *_outages(report),
+    ]
     return " ".join(f"{text[0].upper()}{text[1:]}." for text in sentences if text)
 
 
@@ -82,6 +88,31 @@ def _cluster(report: Report) -> Iterator[str]:
         yield from set(syncs.values())
     if "flush_ms" in setup:
         yield f"a flush of this disk takes {setup['flush_ms']:,.2f} ms"
+
+
+def _security(report: Report) -> str:
+    first = next(iter(report.targets.values()), {})  # all targets are reached in the same way
+    if "tls" not in first:
+        return ""
+    sasl = f"SASL {first['sasl']}" if first["sasl"] else "no SASL"
+    return f"clients use {'TLS' if first['tls'] else 'no TLS'} and {sasl}"
+
+
+def _settings(report: Report) -> Iterator[str]:
+    for kind, key in (("broker", "settings"), ("topic", "topic_config")):
+        texts = {name: settings_text(target.get(key)) for name, target in report.targets.items()}
+        is_same = len(set(texts.values())) == 1
+        yield from dict.fromkeys(
+            f"{kind} settings{'' if is_same else f' of {name}'}: {text}"
+            for name, text in texts.items()
+            if text
+        )
+    if text := settings_text(report.setup.get("client_settings")):
+        yield f"settings of librdkafka: {text}"
+
+
+def settings_text(settings: Mapping[str, str] | None) -> str:
+    return ", ".join(f"{key}={value}" for key, value in (settings or {}).items())
 
 
 def _outages(report: Report) -> Iterator[str]:

@@ -7,9 +7,10 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TextIO
 
+from pegel_bench.report.conditions import settings_text
 from pegel_bench.report.figures import Figure
 from pegel_bench.report.table import ratio_rows
-from pegel_bench.results.result import Report
+from pegel_bench.results.result import Report, Row
 from pegel_bench.results.verdict import judge
 
 # Scripts select ratios by these names, so they do not follow the headings of the tables.
@@ -43,6 +44,7 @@ def document(report: Report) -> dict[str, object]:
         "setup": report.setup,
         "targets": report.targets,
         "ok": report.ok,
+        "error": report.error or None,
         "rows": [asdict(row) for row in report.rows],
         "ratios": [
             dict(
@@ -67,61 +69,66 @@ def document(report: Report) -> dict[str, object]:
 
 
 def write_csv(report: Report, path: str) -> None:
-    with Path(path).open("w", newline="") as file:
+    with Path(path).open("w", newline="", encoding="utf-8", errors="replace") as file:
         csv_into(report, file)
 
 
 def csv_into(report: Report, file: TextIO) -> None:
-    """Write one line per row, with its case and figures as columns."""
+    """Write one line per row, with its case and figures as columns.
+
+    A part of the case whose name another column has, such as ``compression``, begins with "case_".
+    """
     cases = list(dict.fromkeys(key for row in report.rows for key in row.case))
     figures = list(dict.fromkeys(key for row in report.rows for key in row.figures))
+    blank = Row(target=next(iter(report.targets)), workload="", case={})
+    first, last = _first_columns(report, blank), _last_columns(report, blank)
+    taken = {*first, *figures, *last}
     writer = csv.writer(file)
-    setup = report.setup
-    same = [setup["replication"], setup["min.insync.replicas"]]
-    machine = {name: report.environment[name] for name in ("cpu", "cores", "system", "python")}
-    writer.writerow(
-        [
-            "workload",
-            "target",
-            "version",
-            "durability",
-            "replication",
-            "min_insync_replicas",
-            "made_by",
-            "round",
-            *cases,
-            *figures,
-            "verified",
-            "ok",
-            *machine,
-            "seed",
-            "compression",
-            "brokers_down",
-            "delay_ms",
-        ]
-    )
+    writer.writerow([*first, *(f"case_{c}" if c in taken else c for c in cases), *figures, *last])
     for row in report.rows:
-        target = report.targets[row.target]
         writer.writerow(
             [
-                row.workload,
-                row.target,
-                target["version"],
-                target["durability"],
-                *same,
-                row.client,
-                row.round,
+                *_first_columns(report, row).values(),
                 *(row.case.get(c, "") for c in cases),
                 *(_plain(row.figures[f]) if f in row.figures else "" for f in figures),
-                row.verified,
-                row.ok,
-                *machine.values(),
-                setup["seed"],
-                row.compression,
-                " ".join(map(str, target.get("brokers_down", ()))),
-                target.get("delay_ms"),
+                *_last_columns(report, row).values(),
             ]
         )
+
+
+def _first_columns(report: Report, row: Row) -> dict[str, object]:
+    target = report.targets[row.target]
+    return {
+        "workload": row.workload,
+        "target": row.target,
+        "version": target["version"],
+        "durability": target["durability"],
+        "replication": row.replication or report.setup["replication"],
+        "min_insync_replicas": row.min_insync or report.setup["min.insync.replicas"],
+        "made_by": row.client,
+        "round": row.round,
+    }
+
+
+def _last_columns(report: Report, row: Row) -> dict[str, object]:
+    target = report.targets[row.target]
+    client_settings = report.setup.get("client_settings") if row.client == "librdkafka" else None
+    return {
+        "verified": row.verified,
+        "ok": row.ok,
+        **{name: report.environment[name] for name in ("cpu", "cores", "system", "python")},
+        "seed": report.setup["seed"],
+        "compression": row.compression,
+        "brokers_down": " ".join(map(str, target.get("brokers_down", ()))),
+        "delay_ms": target.get("delay_ms"),
+        "tls": target.get("tls"),
+        "sasl": target.get("sasl"),
+        "broker_settings": settings_text(target.get("settings")),
+        "topic_settings": settings_text(target.get("topic_config")),
+        "client_settings": settings_text(client_settings),
+        "interrupted": row.interrupted,
+        "lower_bounds": " ".join(row.lower_bounds),
+    }
 
 
 def _plain(value: float) -> str:

@@ -49,6 +49,8 @@ def markdown(report: Report) -> str:
         parts += ["### ratios, round by round", _table(heads, ratios)]
     parts += [f"- {note}" for note in report.notes]
     parts += [f"- **FAILED**: {failure}" for failure in report.failures]
+    if report.error:
+        parts.append(f"- **FAILED**: {report.error}")
     return "\n\n".join(parts) + "\n"
 
 

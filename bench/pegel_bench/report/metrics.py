@@ -11,7 +11,6 @@ from typing import Any
 from prometheus_client import CollectorRegistry, MetricsHandler
 from prometheus_client.registry import Collector
 
-from pegel.errors import PegelError
 from pegel.metrics import Histogram, Metric, Reading
 from pegel.metrics.exposition import families
 from pegel.runtime.threaded_http import ThreadedHttpServer
@@ -20,6 +19,7 @@ from pegel_bench.load.spec import ConsumeLoad, Load, WriteLoad
 from pegel_bench.report import declared as d
 from pegel_bench.report.result_metrics import result_readings
 from pegel_bench.results.result import Row
+from pegel_bench.shared.errors import WrongOptionError
 
 # The longest wait for Prometheus to fetch the last results: its usual interval, and a second.
 _LAST_SCRAPE_SECONDS = 16.0
@@ -71,7 +71,7 @@ class Metrics(Collector):
         try:
             server = ThreadedHttpServer(("127.0.0.1", port), MetricsHandler.factory(registry))
         except OSError as error:
-            raise PegelError(f"no metrics on 127.0.0.1:{port}: {error.strerror}") from error
+            raise WrongOptionError(f"no metrics on 127.0.0.1:{port}: {error.strerror}") from error
         thread = threading.Thread(target=server.serve_forever, name="metrics", daemon=True)
         thread.start()
         try:

@@ -78,6 +78,8 @@ def _verdict(report: Report, failures: Sequence[str]) -> Iterator[str]:
     """Whether all records were found and the goals hold, and what else to know before reading."""
     rows = report.rows
     yield from (_paragraph(failure, "bad") for failure in failures[:_FAILURES_FIRST])
+    if report.error:
+        yield _paragraph(f"The run failed, so measurements are missing: {report.error}", "bad")
     parts = []
     if len(failures) > _FAILURES_FIRST:
         parts.append('<a href="#failures">More failures</a> follow.')

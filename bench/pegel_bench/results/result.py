@@ -28,12 +28,14 @@ class Row:
         case: what distinguishes this measurement within the run, such as {"acks": "all"}.
         client: what generated the load: "raw", "pegel" or "librdkafka".
         round: 1, 2, …: the round of alternating targets that it belongs to.
+        replication, min_insync: those of its topic; 0 until the row is in a report.
         compression: the codec of the stored batches, or "none"; empty if they were not sampled.
         figures: name → number; the name ends with the unit.
         lower_bounds: figures whose true value is higher, because the run ended before it was known.
         curve: points (percentile, milliseconds) of the latencies.
         intervals: the figures of each interval, in order: ``start_s``, ``seconds``,
-            ``records_per_s``, ``mb_per_s``, and the latencies ``mean_ms`` and ``at_most_ms``.
+            ``records_per_s``, ``mb_per_s``, and the latencies ``mean_ms``, ``at_most_ms`` and
+            ``consumed_mean_ms``.
         events: moments of a timeline: (milliseconds, text).
         unacknowledged: records that the load could not write despite retries.
         ok: there are none of these, and every acknowledged record was in the log, except for those
@@ -46,6 +48,8 @@ class Row:
     case: dict[str, Any]
     client: str = ""
     round: int = 1
+    replication: int = 0
+    min_insync: int = 0
     compression: str = ""
     figures: dict[str, float] = field(default_factory=dict)
     lower_bounds: list[str] = field(default_factory=list)
@@ -110,7 +114,10 @@ class Row:
 
 @dataclass(slots=True, kw_only=True)
 class Report:
-    """Everything that a command measured; ``goals`` apply to the first target."""
+    """Everything that a command measured; ``goals`` apply to the first target.
+
+    ``error`` says why the run ended before it had all its rows, if it did.
+    """
 
     command: str
     environment: dict[str, Any]
@@ -118,10 +125,11 @@ class Report:
     targets: dict[str, dict[str, Any]]
     rows: list[Row] = field(default_factory=list)
     goals: list[Goal] = field(default_factory=list)
+    error: str = ""
 
     @property
     def ok(self) -> bool:
-        return all(row.ok for row in self.rows)
+        return not self.error and all(row.ok for row in self.rows)
 
     @property
     def failures(self) -> list[str]:

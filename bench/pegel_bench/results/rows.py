@@ -114,8 +114,7 @@ def add_offered_rate(row: Row, spec: WriteLoad) -> None:
 def _rates(result: LoadResult) -> dict[str, float]:
     """The rates that replication sustains: their clock runs until all replicas have the records."""
     seconds = result.seconds_until_replicated
-    # Without acknowledgements, count what was sent, but never what failed.
-    records = result.acknowledged or result.sent - result.failed
+    records = result.written
     done = records / result.sent if result.sent else 1.0
     if result.seconds <= 0 or done <= 0:
         return {}

@@ -16,7 +16,9 @@ import pegel
 from pegel.errors import AuthorizationError, PegelError
 from pegel.runtime.secret_settings import without_secrets
 from pegel_bench.load import budget
+from pegel_bench.load.access import credentials
 from pegel_bench.load.blocking_client import BlockingClient
+from pegel_bench.load.encryption import tls_settings
 from pegel_bench.load.spec import TOPIC_PREFIX, Load, LoadResult, ProduceLoad, WriteLoad
 from pegel_bench.probes import costs
 from pegel_bench.probes.environment import environment
@@ -107,7 +109,10 @@ class Bench:
                 t.name: {
                     "bootstrap": t.bootstrap,
                     "version": t.version,
+                    "tls": tls_settings() is not None,
+                    "sasl": who.mechanism if (who := credentials()) else None,
                     "settings": without_secrets(t.settings),
+                    "topic_config": without_secrets({**t.topic_config, **self.topic_config}),
                     **durability.planned(t, self.topic_config),
                     "brokers_down": t.brokers_down,
                     "delay_ms": t.delay_ms,
@@ -162,6 +167,7 @@ class Bench:
         if row.round == WARM_UP and row.ok:
             return
         row.case = {**self.context, **row.case}
+        row.replication, row.min_insync = self.replication, self.min_insync
         self.report.rows.append(row)
         # A quota limits the other loads too, although one with acks=0 is never told.
         for each in self.report.rows if row.target in self._throttled else ():
@@ -271,8 +277,16 @@ class Bench:
             self.watcher.say(f"to stay within the budget, --megabytes is {fitting:g}")
         return min(fitting, megabytes)
 
-    def load(self, target: Target, spec: Load, text: str, *, measured: bool = True) -> LoadResult:
-        """Run one load, showing its progress. Raises PegelError."""
+    def load(
+        self,
+        target: Target,
+        spec: Load,
+        text: str,
+        *,
+        measured: bool = True,
+        follows_replicas: bool = False,
+    ) -> LoadResult:
+        """Run one load, showing its progress; see ``run_workers``. Raises PegelError."""
         checked_at = time.monotonic()
         proxies = delay.ProxyLoad()
 
@@ -293,7 +307,9 @@ class Bench:
         limited = self.fit(target, spec)
         self._groups_by_topic.setdefault(spec.topic, set()).update(spec.group_names)
         with self.watched([limited]):
-            result = run_workers(limited, self.processes, self.interrupt, watch)
+            result = run_workers(
+                limited, self.processes, self.interrupt, watch, follows_replicas=follows_replicas
+            )
         if result.is_throttled:
             self._throttled.add(target.name)
         if target.delay_ms is not None:
@@ -356,7 +372,11 @@ class Bench:
         """Measure one load on an existing topic, and return it as a row. Raises PegelError."""
         spec.pids = list(target.pids().values())
         text = ", ".join(f"{k} {v}" for k, v in case.items())
-        result = self.load(target, spec, text, measured=number != WARM_UP)
+        # A sweep measures the cost of each request, to which the samples would add.
+        follows_replicas = isinstance(spec, ProduceLoad) and spec.acks >= 0 and workload != "sweep"
+        result = self.load(
+            target, spec, text, measured=number != WARM_UP, follows_replicas=follows_replicas
+        )
         row = to_row(result, target, case, workload, number)
         row.client = spec.driver
         if isinstance(spec, WriteLoad) and spec.rate:

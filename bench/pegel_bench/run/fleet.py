@@ -14,7 +14,8 @@ from typing import IO, Any
 
 from pegel.errors import PegelError
 from pegel.runtime.own_programs import module_command
-from pegel_bench.load.spec import Load, LoadResult
+from pegel_bench.load.spec import Load, LoadResult, WriteLoad
+from pegel_bench.run.high_watermarks import HighWatermarks
 from pegel_bench.run.intervals import Progress, intervals
 from pegel_bench.shared.processes import ending_signals
 
@@ -70,17 +71,36 @@ class Interrupt:
             raise KeyboardInterrupt
 
 
-def run_workers(spec: Load, processes: int, interrupt: Interrupt, watch: Watch) -> LoadResult:
+def run_workers(
+    spec: Load,
+    processes: int,
+    interrupt: Interrupt,
+    watch: Watch,
+    *,
+    follows_replicas: bool = False,
+) -> LoadResult:
     """Run one load on ``processes`` processes that start together; returns their combined result.
 
-    ``watch`` is given the phase and the latest figures of each worker, a few times a second.
+    ``watch`` is given the phase and the latest figures of each worker, a few times a second. With
+    ``follows_replicas``, the intervals count records when the replicas have them.
 
     Raises:
         PegelError: a worker failed; with its own message.
     """
     workers = [_Worker(spec.for_worker(n, processes)) for n in range(processes)]
-    result = add_up(_run(workers, interrupt, watch))
-    result.intervals = intervals([worker.progress for worker in workers])
+    high_watermarks = HighWatermarks(spec)
+    if follows_replicas:
+        high_watermarks.start()
+    try:
+        results = _run(workers, interrupt, watch)
+    finally:
+        high_watermarks.stop()
+    result = add_up(results)
+    result.intervals = intervals(
+        [(worker.progress, its) for worker, its in zip(workers, results, strict=True)],
+        result.seconds_until_replicated,
+        high_watermarks.samples() if follows_replicas else (),
+    )
     return result
 
 
@@ -129,7 +149,7 @@ class _Worker:
         self.ready = False
         self.phase = "start"
         self.figures: dict[str, Any] = {}
-        self.progress = Progress()
+        self.progress = Progress(has_responses=not isinstance(spec, WriteLoad) or spec.acks != 0)
         self.result: LoadResult | None = None
         self._failed = ""
         # Nobody reads the clients' warnings during a load, so a pipe would fill up and block.

@@ -20,8 +20,10 @@ from pegel_tools.cli.shared.value_types import Number
 ACKS = ("0", "1", "all")
 DRIVERS = ("raw", "pegel", "librdkafka")
 METRICS_PORT = 9310  # where Pegel's configuration of Prometheus looks for a benchmark
-LIMIT_MISSED = 3  # exit code; 1 means that records were lost, and 2 a wrong option
-INTERRUPTED = 130  # exit code, as of a shell
+# Exit codes.
+RUN_FAILED, WRONG_OPTION, LIMIT_MISSED = 1, 2, 3
+UNFINISHED = 4  # the run succeeded, but a file was not written or a topic was not deleted
+INTERRUPTED = 130  # as in a shell
 
 
 class OutputFile(click.Path):

@@ -26,6 +26,7 @@ from pegel.runtime.tether import Tether
 from pegel.testing import ClusterError
 from pegel.testing.network import OUTSIDE, FaultyNetwork, Kind
 from pegel_bench.load.blocking_client import BlockingClient
+from pegel_bench.shared.errors import WrongOptionError
 from pegel_bench.shared.processes import run_to_end, signals_held
 
 VERSION = "4.4.0"
@@ -164,7 +165,9 @@ class KafkaCluster:
             tool for tool in missing_tools(self._version) if not (self._classpath and tool == "mvn")
         ]
         if missing:
-            raise ClusterError(f"Apache Kafka needs {' and '.join(missing)}: install that first")
+            raise WrongOptionError(
+                f"Apache Kafka needs {' and '.join(missing)}: install that first"
+            )
         if not self._classpath:
             known = self._version == VERSION
             self._classpath = classpath(

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import logging
 import platform
+import re
 import subprocess
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
@@ -21,6 +22,7 @@ from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.encryption import authority, encrypt_all
 from pegel_bench.probes.interpreter import is_optimized
+from pegel_bench.shared.errors import WrongOptionError
 from pegel_bench.systems.delay import delayed_cluster, delayed_network
 from pegel_bench.systems.kafka import VERSION as KAFKA_VERSION
 from pegel_bench.systems.kafka import KafkaCluster
@@ -110,10 +112,10 @@ def broker_count(target: Target) -> int:
 
 
 def check_own(targets: Iterable[Target], why: str) -> None:
-    """Raises ClusterError: a target was not started here; ``why`` says what requires that."""
+    """Raises WrongOptionError: a target was not started here; ``why`` says what requires that."""
     for target in targets:
         if target.cluster is None:
-            raise ClusterError(
+            raise WrongOptionError(
                 f"{why}, so it needs a cluster that it has started itself, not {target.bootstrap}: "
                 "do not name an existing cluster with --bootstrap, --compare or PEGEL_BOOTSTRAP"
             )
@@ -149,7 +151,8 @@ def targets(plan: Plan, say: Say) -> Iterator[list[Target]]:
     """Start the necessary clusters; they are all stopped at the end of the context.
 
     Raises:
-        ClusterError: a cluster does not start, or ``--compare`` is invalid.
+        ClusterError: a cluster does not start.
+        WrongOptionError: ``--compare`` or ``--set`` is invalid.
     """
     with contextlib.ExitStack() as stack:
         found = [_first(plan, stack, say)]
@@ -159,7 +162,7 @@ def targets(plan: Plan, say: Say) -> Iterator[list[Target]]:
             found[-1].name += TWIN_SUFFIX
         names = [t.name for t in found]
         if len(set(names)) < len(names):
-            raise ClusterError(f"each target needs a name of its own, not {', '.join(names)}")
+            raise WrongOptionError(f"each target needs a name of its own, not {', '.join(names)}")
         yield found
 
 
@@ -203,7 +206,13 @@ def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
         made.skips_syncs = False
         return made
 
-    cluster = _started(make, stack)
+    try:
+        cluster = _started(make, stack)
+    except ClusterError as error:
+        # `pegel up` has checked the settings, and has printed a usage error.
+        if refusal := re.search(r"Usage: .*?Error: (.*)", str(error), re.DOTALL):
+            raise WrongOptionError(f"--set: {refusal[1]}") from None
+        raise
     if plan.tls:
         encrypt_all(cluster.authority)
     python = platform.python_version() + ("" if is_optimized() else " (not optimized)")
@@ -255,11 +264,11 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
         )
     name, equals, bootstrap = text.partition("=")
     if not equals or not name:
-        raise ClusterError(f"--compare must be kafka or NAME=HOST:PORT, not {text!r}")
+        raise WrongOptionError(f"--compare must be kafka or NAME=HOST:PORT, not {text!r}")
     try:
         parse_bootstrap(bootstrap)
     except ValueError as error:
-        raise ClusterError(f"--compare: {error}") from None
+        raise WrongOptionError(f"--compare: {error}") from None
     return _given(name, bootstrap, plan)
 
 

@@ -79,7 +79,7 @@ def test_a_load_is_ended_when_others_fill_the_disk(monkeypatch):
     free = iter([100 * MB, 100 * MB, 30 * MB])
     monkeypatch.setattr(module, "free_bytes", lambda _: next(free))
     monkeypatch.setattr(module, "_SPACE_CHECK_SECONDS", -1)
-    monkeypatch.setattr(module, "run_workers", lambda *given: given[-1]("measure", []))
+    monkeypatch.setattr(module, "run_workers", lambda *given, **_: given[-1]("measure", []))
     target = Target("target", "", "")
     bench = Bench([target], Watcher(print, print), Interrupt(), {})
     with pytest.raises(PegelError, match=r"from 100 MB to 30\.0 MB"):

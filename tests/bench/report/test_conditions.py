@@ -1,6 +1,7 @@
 """A result has one clock for all modes, shows its spread, and names what shaped it."""
 
 import asyncio
+import csv
 import io
 from itertools import islice
 from pathlib import Path
@@ -73,7 +74,7 @@ def test_json_keeps_its_keys_and_has_the_rate_of_acknowledgements():
 def test_replication_lowers_a_fixed_rate_only_if_it_outlasts_the_schedule(lag, rate):
     result = LoadResult(requests=10, sent=10, acknowledged=10, sent_rate=10 / 0.45)
     result.replication_seconds = lag
-    result.stop_clock(ProduceLoad(rate=20), answered_after=0.455)
+    result.stop_clock(ProduceLoad(rate=20), began_at=100.0, answered_at=100.455)
     row = to_row(result, Target("pegel", "", ""), {"acks": "1"}, "latency", 1)
     assert row.figures["records_per_s"] == pytest.approx(rate)
     assert not row.notes
@@ -232,5 +233,44 @@ def test_csv_names_the_codec_the_brokers_that_are_down_and_the_delay() -> None:
     found.targets["pegel"] |= {"durability": "", "brokers_down": [3, 4], "delay_ms": 20.0}
     files.csv_into(found, text := io.StringIO())
     heading, line = text.getvalue().splitlines()
-    assert heading.endswith(",seed,compression,brokers_down,delay_ms")
-    assert line.endswith(",0,gzip,3 4,20.0")
+    assert ",seed,compression,brokers_down,delay_ms," in heading
+    assert ",0,gzip,3 4,20.0," in line
+
+
+def test_each_column_of_the_csv_has_its_own_name_and_its_rows_value():
+    row = sampled_row([b"value"], Codec.GZIP)
+    row.case |= {"compression": "lz4", "jobs": 5}
+    row.figures["jobs"] = 4
+    row.replication, row.min_insync, row.lower_bounds = 1, 1, ["p99_ms", "max_ms"]
+    found = report(row)
+    found.setup |= {"min.insync.replicas": 2, "replication": 3}
+    found.targets["pegel"]["durability"] = ""
+    files.csv_into(found, text := io.StringIO())
+    heading, line = csv.reader(text.getvalue().splitlines())
+    assert len(set(heading)) == len(heading) == len(line)
+    cells = dict(zip(heading, line, strict=True))
+    assert (cells["compression"], cells["case_compression"]) == ("gzip", "lz4")
+    assert (cells["jobs"], cells["case_jobs"]) == ("4", "5")
+    assert (cells["replication"], cells["lower_bounds"]) == ("1", "p99_ms max_ms")
+
+
+def test_each_report_names_the_security_and_the_settings():
+    found = report(sampled_row([b"value"], Codec.GZIP))
+    found.setup |= {"min.insync.replicas": 2, "replication": 3}
+    target = found.targets["pegel"]
+    target |= {"durability": "", "tls": False, "sasl": None}
+    assert conditions(found).endswith("Clients use no TLS and no SASL.")
+    target |= {"tls": True, "sasl": "PLAIN", "settings": {"a": "1"}, "topic_config": {"b": "2"}}
+    assert conditions(found).endswith(
+        "Clients use TLS and SASL PLAIN. Broker settings: a=1. Topic settings: b=2."
+    )
+    files.csv_into(found, text := io.StringIO())
+    assert ",True,PLAIN,a=1,b=2," in text.getvalue()
+
+
+def test_a_run_that_ended_with_an_error_is_not_ok_in_any_file():
+    found = report(sampled_row([b"value"], Codec.GZIP))
+    found.rows[0].verified, found.error = True, "a broker is gone"
+    assert (files.document(found)["ok"], files.document(found)["error"]) == (False, found.error)
+    assert "a broker is gone" in page.page(found)
+    assert "Every acknowledged record" not in page.page(found)
