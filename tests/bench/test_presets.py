@@ -94,6 +94,32 @@ def test_only_latency_counts_its_rate_in_requests(planned):
 
 
 @pytest.mark.parametrize(
+    ("line", "requests"),
+    [
+        ("latency --rate 10k", [10_000]),
+        ("latency --rate 5MB/s --record-bytes 1000,5000 --batch-records 10", [500, 100]),
+        ("throughput --rate 1MB/s,2MB/s --batch-records 10", [1000, 2000]),
+        ("end-to-end --rate 1.5k/s", [1500]),
+        ("end-to-end --rate 100KB/s,-1", [1000, 0]),
+        ("acks --rate 50KB/s", [0, 500]),
+        ("acks --rate 1MB/s --batch-records 10 --find-rate --max-p99-ms 5", [1000]),
+        ("latency --rate 1MB/s --batch-records 10 --find-rate --max-p99-ms 5", [1000]),
+    ],
+)
+def test_a_rate_may_have_a_unit(planned, line, requests):
+    assert [load.rate for load in planned(line).loads] == requests
+
+
+@pytest.mark.parametrize(
+    ("line", "timed"),
+    [("acks", [False, True]), ("throughput --max-p99-ms 5", [True]), ("latency", [True])],
+)
+def test_librdkafka_times_its_requests_only_where_a_latency_is_wanted(planned, line, timed):
+    loads = planned(f"{line} --client librdkafka").loads
+    assert [load.times_requests for load in loads] == timed
+
+
+@pytest.mark.parametrize(
     ("line", "said"),
     [
         ("--client raw --linger-ms 5", "encoded in advance"),

@@ -216,7 +216,15 @@ async def test_an_unreachable_bootstrap_address() -> None:
         (["latency", "--client", "java"], "'java' is not one of"),
         (["failover", "--how", "unplug"], "'unplug' is not one of"),
         (["sweep", "--over", "moons"], "moons"),
-        (["latency", "--client", "librdkafka"], "not one of raw, pegel"),
+        (["latency", "--client", "librdkafka", "--connections", "2"], "one connection per broker"),
+        (["latency", "--rate", "5Mb/s"], "may be bits"),
+        (["latency", "--rate", "10x"], "such as 500, 10k or 1M"),
+        (["latency", "--rate", "1,5MB/s"], "a fraction is 1.5MB/s"),
+        (["latency", "--rate", "1,000KB/s"], "write 1000KB/s"),
+        (["latency", "--rate", "1B/s"], "0.01 records of 100 bytes a second"),
+        (["failover", "--rate", "1KB/s"], "cannot be in bytes"),
+        (["sweep", "--over", "record-bytes", "--rate", "1MB/s"], "without bytes"),
+        (["throughput", "--min-records-per-s", "1MB/s"], "use --min-mb-per-s"),
         (["sweep", "--values", "1", "--processes", "2"], "need as many partitions"),
         (["sweep", "--over", "connections", "--processes", "2"], "need as many partitions"),
         (["throughput", "-b", "h:1", "--set", "a=1"], "--set is for brokers that are started"),
@@ -245,7 +253,7 @@ def test_usage_errors_are_reported_before_anything_starts(
 async def test_failover_rejects_a_cluster_that_it_cannot_kill() -> None:
     async with FakeCluster() as cluster:
         code, _, err = await finished(await bench("failover", "-b", cluster.bootstrap))
-        assert code == 1
+        assert code == 2
         assert "needs a cluster that it has started itself" in err
         assert not cluster.topics
 
@@ -258,7 +266,7 @@ async def test_a_metrics_port_in_use_is_reported_in_one_line() -> None:
         code, out, err = await finished(
             await bench("latency", "-b", cluster.bootstrap, "--prometheus", str(broker.port))
         )
-        assert code == 1
+        assert code == 2
         assert not out
         assert err.startswith("pegel: ")
         assert str(broker.port) in err
@@ -469,3 +477,20 @@ async def test_several_load_generators_divide_the_partitions() -> None:
             for partition in topic.partition_data
         }
         assert used == {0, 1, 2}
+
+
+@pytest.mark.ci
+@pytest.mark.process
+@pytest.mark.parametrize(
+    ("options", "complaint"),
+    [
+        ("--set foo=1", "--set: unknown setting 'foo'"),
+        ("--topic-config foo=1", "no setting foo"),
+        ("--compare kafak", "--compare must be kafka or"),
+        ("--records 1000000 --budget 1", "raise --budget"),
+    ],
+)
+async def test_a_wrong_option_that_shows_late_is_no_failed_run(options, complaint):
+    code, _, err = await finished(await bench("latency", "--brokers", "1", *options.split()))
+    assert code == 2
+    assert complaint in err

@@ -19,7 +19,8 @@ from pegel_bench.shared.options import (
     choices,
     numbers,
 )
-from pegel_tools.cli.shared.value_types import Number, WholeNumber
+from pegel_bench.shared.rates import Rate, check_rate
+from pegel_tools.cli.shared.value_types import WholeNumber
 
 
 class _Failover(Delayed):
@@ -47,7 +48,9 @@ class _Failover(Delayed):
         "client skips 0.",
     )
     rate: float = option(
-        type=Number(1, 1000), default=100.0, help="Records per second of each client."
+        type=Rate(min=1, max=1000, without_bytes="each record is only a number"),
+        default=100.0,
+        help="Records per second of each client.",
     )
     seconds: float = option(
         type=Seconds(min=3.0),
@@ -110,7 +113,9 @@ class _Pressure(OneSize):
         type=click.Path(exists=True, file_okay=False),
         help="Directory for their files.  [default: next to the data of the brokers started here]",
     )
-    rate: float = option(type=Number(min=0.1), default=100.0, help="Requests per second.")
+    rate: float = option(
+        type=Rate(min=0.1), default=100.0, help="Requests per second, such as 500, 10k or 5MB/s."
+    )
     partitions: int = option(type=WholeNumber(min=1), default=3)
 
 
@@ -124,6 +129,7 @@ def pressure(options: _Pressure) -> None:
     """
     programs = numbers(options.programs, "--programs", least=0)
     check_processes(options.processes, options.partitions)
+    options.rate = check_rate(options.rate, options.record_bytes, least=0.1)
     spec = replace(
         options.load(options.record_bytes), rate=options.rate, partitions=options.partitions
     )
@@ -140,7 +146,9 @@ class _Impaired(OneSize):
         help="no-majority: two of three controllers are stopped. slow-broker: one broker is "
         "stopped for 0.4 s of every 0.5 s, from 5 s before the measurement on.",
     )
-    rate: float = option(type=Number(min=0.1), default=100.0, help="Requests per second.")
+    rate: float = option(
+        type=Rate(min=0.1), default=100.0, help="Requests per second, such as 500, 10k or 5MB/s."
+    )
     partitions: int = option(type=WholeNumber(min=1), default=3)
 
 
@@ -156,6 +164,7 @@ def impaired(options: _Impaired) -> None:
     options.refuse_costs("impaired")
     faults = choices(options.faults, FAULTS, "--fault")
     check_processes(options.processes, options.partitions)
+    options.rate = check_rate(options.rate, options.record_bytes, least=0.1)
     spec = replace(
         options.load(options.record_bytes), rate=options.rate, partitions=options.partitions
     )

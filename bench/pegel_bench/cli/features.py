@@ -17,6 +17,7 @@ from pegel_bench.shared.options import (
     given,
     numbers,
 )
+from pegel_bench.shared.rates import Rate, check_rate
 from pegel_tools.cli.shared.value_types import Number, WholeNumber
 
 if TYPE_CHECKING:
@@ -77,7 +78,9 @@ class _Rebalance(Shared):
     )
     partitions: int = option(type=WholeNumber(min=1), default=1000)
     rate: float = option(
-        type=Number(min=1), default=500.0, help="Records per second, to all partitions in turn."
+        type=Rate(min=1),
+        default=500.0,
+        help="Records per second, such as 500, 10k or 5MB/s, to all partitions in turn.",
     )
     seconds: float = option(
         type=Seconds(min=0.5), default=5.0, help="Time before the new member joins, for comparison."
@@ -106,6 +109,7 @@ def rebalance(options: _Rebalance) -> None:
         raise click.BadParameter("each member needs a partition", param_hint="--partitions")
     from pegel_bench.load.spec import RebalanceLoad
 
+    options.rate = check_rate(options.rate, RebalanceLoad.record_bytes, least=1)
     spec = RebalanceLoad(
         seed=options.seed,
         seconds=options.seconds,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any
 
@@ -12,19 +13,28 @@ from pegel_bench.cli.kafka_options import PRODUCER_SETTINGS
 from pegel_bench.cli.shared import CODECS, RECORD_BYTES, ClientChoice, Delayed, Generated, Shared
 from pegel_bench.cli.units import Bytes
 from pegel_bench.shared.options import Amount, ListOf, numbers
+from pegel_bench.shared.rates import Rate
 from pegel_tools.cli.shared.command_config import ProducerConfig
-from pegel_tools.cli.shared.value_types import Number, WholeNumber
+from pegel_tools.cli.shared.value_types import WholeNumber
 
 # A search takes about ten steps for each mode, so they are shorter than other measurements.
 STEP_SECONDS, STEP_WARM_UP = 2.0, 0.5
 UNLIMITED = 0.0
+RATE_MIN = 0.1
 
 
-class _Rate(Number):
+class _Rate(Rate):
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> float:
-        return UNLIMITED if float(value) == -1 else super().convert(value, param, ctx)
+        return UNLIMITED if value in {"-1", "-1.0"} else super().convert(value, param, ctx)
+
+
+class _RecordRate(Rate):
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> float:
+        return super().convert(re.sub(r"(?i)records/s\s*$", "", str(value)), param, ctx)
 
 
 # Before Click 8.2, Choice takes no type argument.
@@ -70,7 +80,8 @@ class _Records(Shared, heading="Records and batches"):
         type=Amount("ms", min=0, max=10_000),
         default=0.0,
         metavar="MS",
-        help="How long a producer waits to fill a batch; librdkafka's default is 5.",
+        help="How long a producer waits to fill a batch. For the throughput under full load, "
+        "librdkafka's default is 5.",
     )
 
 
@@ -122,7 +133,7 @@ class _Limits(Shared, heading="Limits"):
         help="Exit with code 3 if a mode has a lower throughput.",
     )
     min_records_per_s: float | None = option(
-        type=Amount("records/s", min=0, min_open=True),
+        type=_RecordRate(min=0, min_open=True, without_bytes="use --min-mb-per-s"),
         metavar="N",
         help="Exit with code 3 if a mode writes fewer records.",
     )
@@ -138,10 +149,10 @@ class LoadOptions(Generated, _Records, _Clients, _Limits, Delayed):
     )
     partitions: str = option(type=str, default=3, metavar="N,…", help="Numbers of partitions.")
     rate: list[float] | None = option(
-        type=ListOf(_Rate(min=0.1)),
-        metavar="N,…",
-        help="Records per second, of all producers together; `latency` counts requests. "
-        "-1 is as fast as possible.",
+        type=ListOf(_Rate(min=RATE_MIN), has_units=True),
+        metavar="RATE,…",
+        help="Records per second of all producers together, such as 500 or 10k; `latency` counts "
+        "requests. 5MB/s counts the bytes of the values. -1 is as fast as possible.",
     )
     modes: str = option(
         "--mode",

@@ -11,11 +11,18 @@ import click
 from pegel.errors import PegelError
 from pegel_bench.cli.arguments import flag_of
 from pegel_bench.cli.kafka_options import PRODUCER_SETTINGS
-from pegel_bench.cli.load_options import STEP_SECONDS, STEP_WARM_UP, UNLIMITED, LoadOptions
+from pegel_bench.cli.load_options import (
+    RATE_MIN,
+    STEP_SECONDS,
+    STEP_WARM_UP,
+    UNLIMITED,
+    LoadOptions,
+)
 from pegel_bench.load.payloads import payloads_in
 from pegel_bench.load.spec import records_in
 from pegel_bench.load.values import JSON_BYTES_MIN
 from pegel_bench.shared.options import ACKS, check_drivers, check_processes, choices, given
+from pegel_bench.shared.rates import BytesPerSecond, check_rate, per_second
 from pegel_tools.cli.shared.command_config import chosen_properties
 
 Preset = Literal["acks", "throughput", "latency", "end-to-end"]
@@ -68,6 +75,7 @@ class LoadPlan:
         self._check_modes()
         self._check_effects()
         self._check_counts()
+        self._check_byte_rates()
         self._check_pace()
         self.about += self._effects_on_batches()
         if options.delay_ms and "all" in self.acks:
@@ -128,6 +136,12 @@ class LoadPlan:
     def has_consumers(self) -> bool:
         # Only a consumer can tell records that compaction has removed from lost ones.
         return self.preset == "end-to-end" or bool(self.options.groups) or self.is_compacted
+
+    @property
+    def times_full_load(self) -> bool:
+        """Whether librdkafka needs a report for each record of a throughput, which slows it."""
+        has_limit = self.preset == "throughput" and self.options.max_p99_ms is not None
+        return has_limit or self.options.find_rate
 
     @property
     def client_forms_batches(self) -> bool:
@@ -206,14 +220,6 @@ class LoadPlan:
 
     def _check_librdkafka(self) -> None:
         options = self.options
-        is_full_load = self.preset == "throughput" and self.modes == ["pipelined"]
-        if self.has_two_loads:
-            self.about.append("librdkafka measures only throughput: it does not time its requests")
-        elif not is_full_load or options.max_p99_ms:
-            raise click.UsageError(
-                "librdkafka is not one of raw, pegel, the clients that pace and time their "
-                "requests: it measures only the throughput under full load"
-            )
         for name in options.client_settings.keys() & {"acks", "request.required.acks"}:
             # The setting would override the mode with which each row is labelled.
             if choices(options.client_settings[name], ACKS, "--acks") != self.acks:
@@ -223,7 +229,10 @@ class LoadPlan:
                 f"{flag_of(name)} needs --client pegel: librdkafka runs as a single producer, "
                 "which fills one partition after another"
             )
-        if options.clients == ["librdkafka"] and (given("in_flight") or given("connections")):
+        is_untimed = self.preset in {"acks", "throughput"} and not self.times_full_load
+        if options.clients == ["librdkafka"] and (
+            given("connections") or (given("in_flight") and is_untimed)
+        ):
             raise click.UsageError(
                 "librdkafka uses one connection per broker and controls the requests in flight "
                 "itself: use --client-set, such as max.in.flight=5"
@@ -254,7 +263,7 @@ class LoadPlan:
     def _check_effects(self) -> None:
         """Refuse an option that none of the measurements would use."""
         options, modes = self.options, set(self.modes)
-        has_latency = self.acks != ["0"] and self.clients != ["librdkafka"]
+        has_latency = self.acks != ["0"]
         unused: dict[str, str] = {}
         if self.has_two_loads:
             modes = {"pipelined", *(modes if has_latency else ())}
@@ -272,7 +281,7 @@ class LoadPlan:
             self.about += [text for name, text in unused.items() if given(name)]
             unused.clear()
         if not has_latency and self.preset in {"acks", "throughput"} and not options.find_rate:
-            text = "needs a latency, which acks=0 and librdkafka do not have"
+            text = "needs a latency, which acks=0 does not have"
             unused["max_p99_ms"] = f"--max-p99-ms {text}"
             if self.has_two_loads:
                 unused |= {"rate": f"--rate {text}", "modes": f"--mode {text}"}
@@ -285,6 +294,16 @@ class LoadPlan:
         for name in filter(given, unused):
             raise click.UsageError(unused[name])
 
+    def _check_byte_rates(self) -> None:
+        options = self.options
+        if len({isinstance(rate, BytesPerSecond) for rate in self.rates}) > 1:
+            raise click.BadParameter(
+                "give each rate of the list a unit, such as 1MB/s,5MB/s; a fraction is 1.5MB/s",
+                param_hint="--rate",
+            )
+        for rate in self.rates:
+            check_rate(rate, max(options.record_bytes), least=RATE_MIN)
+
     def _check_pace(self) -> None:
         """Refuse a rate that fills no batch: one request would stand for the whole measurement."""
         options = self.options
@@ -294,9 +313,10 @@ class LoadPlan:
         batch = options.batch_records or 1
         if options.batch_bytes:
             batch = records_in(options.batch_bytes, min(options.record_bytes))
-        if batch > max(1, min(self.rates) * options.seconds / options.processes):
+        rate = per_second(min(self.rates), min(options.record_bytes))
+        if batch > max(1, rate * options.seconds / options.processes):
             raise click.UsageError(
-                f"--rate {min(self.rates):.10g} does not fill a batch of {batch:,} records within "
+                f"--rate {rate:.10g} does not fill a batch of {batch:,} records within "
                 f"{options.seconds:g} s: give smaller batches or more --seconds, or let --client "
                 "pegel form batches of up to --batch-bytes"
             )

@@ -12,6 +12,7 @@ from pegel_bench.cli.load_plan import LoadPlan
 from pegel_bench.load.spec import EndToEndLoad, ProduceLoad, records_in
 from pegel_bench.run.bench import Bench
 from pegel_bench.shared.options import given
+from pegel_bench.shared.rates import BytesPerSecond, per_second
 from pegel_bench.workloads.end_to_end import end_to_end
 from pegel_bench.workloads.highest_rate import highest_rate
 from pegel_bench.workloads.latency import latency, paced
@@ -31,7 +32,9 @@ class LoadRuns:
         options = self._options
         setup = options.setup()
         lists: dict[str, Sequence[float]] = {"record_bytes": options.record_bytes}
-        if options.rate:
+        if any(isinstance(rate, BytesPerSecond) for rate in self._plan.rates):
+            setup["rate"], lists["rate_bytes_per_s"] = None, self._plan.rates
+        elif options.rate:
             lists["rate"] = options.rate
         if self._plan.preset != "throughput":
             lists["partitions"] = options.partition_counts
@@ -64,8 +67,10 @@ class LoadRuns:
 
     def _throughput(self, bench: Bench, size: int, labels: dict[str, object]) -> None:
         modes = ["pipelined"] if self._plan.has_two_loads else self._plan.modes
-        for mode, rate in self._paces(modes):
+        for mode, rate in self._paces(modes, size):
             load = self._load(size, 1, is_open=bool(rate))
+            if mode == "pipelined" and not self._plan.times_full_load:
+                load.times_requests = False
             if rate and self._plan.client_forms_batches:
                 load.batch_records = math.ceil(rate / _CALLS_PER_SECOND_MAX)
             bench.context = labels | _label("mode", mode, modes)
@@ -88,25 +93,27 @@ class LoadRuns:
             for some in (["open"], closed):
                 self._latency(bench, size, count, some, labels)
             return
-        load.rate, *more_rates = self._plan.rates or [UNLIMITED]
-        clients = [client for client in self._plan.clients if client != "librdkafka"]
-        if acks and clients and modes:
+        load.rate, *more_rates = self._rates(size * load.batch_records) or [UNLIMITED]
+        if acks and modes:
             bench.context = labels
-            latency(bench, load, modes, acks, clients, more_rates=more_rates)
+            latency(bench, load, modes, acks, self._plan.clients, more_rates=more_rates)
 
     def _end_to_end(
         self, bench: Bench, size: int, count: int, modes: list[str], labels: dict[str, object]
     ) -> None:
-        for mode, rate in self._paces(modes):
+        for mode, rate in self._paces(modes, size):
             load = EndToEndLoad.like(self._load(size, count, is_open=bool(rate)))
             bench.context = labels | _label("mode", mode, self._plan.modes)
             load = paced(load, mode, rate / load.batch_records)
             end_to_end(bench, load, self._plan.acks, self._plan.clients)
 
     def _search(self, bench: Bench, load: ProduceLoad, labels: dict[str, object]) -> None:
-        (load.rate,), limit_ms = self._plan.rates, self._options.max_p99_ms
+        limit_ms, counts_requests = self._options.max_p99_ms, self._plan.preset == "latency"
+        (load.rate,) = self._rates(
+            load.record_bytes * (load.batch_records if counts_requests else 1)
+        )
         assert limit_ms is not None
-        if given("rate") and self._plan.preset != "latency":
+        if given("rate") and not counts_requests:
             load.rate /= load.batch_records
         to_consumer = self._plan.preset == "end-to-end"
         for client in self._plan.clients:
@@ -122,9 +129,13 @@ class LoadRuns:
         others = [mode for mode in self._plan.modes if mode != "one"]
         return [(1, ["one"]), *((count, others) for count in counts)]
 
-    def _paces(self, modes: Sequence[str]) -> Iterator[tuple[str, float]]:
+    def _paces(self, modes: Sequence[str], size: int) -> Iterator[tuple[str, float]]:
         for mode in modes:
-            yield from product([mode], self._plan.rates if mode == "open" else [UNLIMITED])
+            yield from product([mode], self._rates(size) if mode == "open" else [UNLIMITED])
+
+    def _rates(self, size: int) -> list[float]:
+        """The fixed rates, in records or requests of this many bytes."""
+        return [per_second(rate, size) for rate in self._plan.rates]
 
     def _load(self, size: int, partitions: int, *, is_open: bool) -> ProduceLoad:
         options = self._options
@@ -139,6 +150,7 @@ class LoadRuns:
             records=options.records or 0,
             keys=options.keys,
             linger_ms=options.linger_ms,
+            times_requests=True,
             json_values=options.payload == "json",
             payload_file=options.payload_file or "",
             longest_value_bytes=self._plan.longest_value_bytes,

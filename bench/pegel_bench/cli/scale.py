@@ -17,7 +17,8 @@ from pegel_bench.shared.options import (
     given,
     numbers,
 )
-from pegel_tools.cli.shared.value_types import AckChoice, Number
+from pegel_bench.shared.rates import BytesPerSecond, Rate, check_rate
+from pegel_tools.cli.shared.value_types import AckChoice
 
 if TYPE_CHECKING:
     from pegel_bench.run.bench import Bench
@@ -77,7 +78,7 @@ class _Crowd(Shared):
         default="10000", metavar="N,…", help="Partitions of one topic; 0: none."
     )
     rate: float = option(
-        type=Number(min=0.01),
+        type=Rate(min=0.01),
         default=1.0,
         help="Records per second of each producer; commits, and heartbeats, of each group.",
     )
@@ -124,6 +125,7 @@ def crowd(options: _Crowd) -> None:
     ]
     from pegel_bench.load.spec import ProduceLoad
 
+    options.rate = check_rate(options.rate, ProduceLoad.record_bytes, least=0.01)
     spec = ProduceLoad(
         seed=options.seed,
         seconds=options.seconds,
@@ -165,7 +167,9 @@ class _Sweep(OneSize):
     )
     acks: str = option(type=AckChoice(ACKS[1:]), default="all")
     rate: float = option(
-        type=Number(min=1), default=500.0, help="Requests per second, the same for all values."
+        type=Rate(min=1),
+        default=500.0,
+        help="Requests per second, such as 500, 10k or 5MB/s; the same for all values.",
     )
 
 
@@ -189,6 +193,11 @@ def sweep(options: _Sweep) -> None:
     used = options.over in {"partitions", "led-partitions"}
     loaded = min(values) if used else 1 if of_one else _SWEPT_PARTITIONS
     check_processes(options.processes, loaded)
+    if options.over == "record-bytes" and isinstance(options.rate, BytesPerSecond):
+        raise click.UsageError(
+            "--over record-bytes compares sizes at one rate of requests: give --rate without bytes"
+        )
+    options.rate = check_rate(options.rate, options.record_bytes, least=1)
     spec = replace(
         options.load(options.record_bytes),
         rate=options.rate,

@@ -6,6 +6,7 @@ import contextlib
 import random
 import time
 from collections import Counter
+from collections.abc import Mapping
 from typing import Any
 
 from pegel.errors import PegelError
@@ -24,16 +25,41 @@ _CHUNK = 2_000
 _CLOSE_WAIT = 30.0
 
 
+def new_producer(spec: ProduceLoad, result: LoadResult, settings: Mapping[str, object]) -> Any:
+    """Return a producer for the load, which notes a quota in ``result``.
+
+    The user's settings override ``settings``. Raises PegelError: confluent-kafka is missing.
+    """
+    try:
+        from confluent_kafka import Producer
+    except ImportError:
+        raise PegelError("librdkafka is missing: pip install confluent-kafka") from None
+
+    def on_throttled(event: Any) -> None:
+        result.is_throttled |= event.throttle_time > 0
+
+    return Producer(
+        {
+            "bootstrap.servers": spec.bootstrap,
+            **of_librdkafka(),
+            "acks": spec.acks,
+            "compression.type": spec.compression,
+            "batch.size": spec.batch_bytes or 1_000_000,
+            "queue.buffering.max.messages": 1_000_000,
+            "throttle_cb": on_throttled,
+            "message.timeout.ms": int(spec.drain * 1000),
+            **settings,
+            **spec.client_settings,
+        }
+    )
+
+
 def run(spec: ProduceLoad, control: Control) -> LoadResult:
     """Send as fast as its queue accepts records; only failures are reported, which is fastest.
 
     Raises:
         PegelError: confluent-kafka is not installed, or the brokers are gone.
     """
-    try:
-        from confluent_kafka import Producer
-    except ImportError:
-        raise PegelError("librdkafka is missing: pip install confluent-kafka") from None
     result = LoadResult()
     # Partition → expected number of records, including the warm-up.
     written: Counter[int] = Counter()
@@ -46,24 +72,7 @@ def run(spec: ProduceLoad, control: Control) -> LoadResult:
         name = str(error)
         result.errors[name] = result.errors.get(name, 0) + 1
 
-    def on_throttled(event: Any) -> None:
-        result.is_throttled |= event.throttle_time > 0
-
-    producer = Producer(
-        {
-            "bootstrap.servers": spec.bootstrap,
-            **of_librdkafka(),
-            "acks": spec.acks,
-            "compression.type": spec.compression,
-            "linger.ms": 5,
-            "batch.size": spec.batch_bytes or 1_000_000,
-            "queue.buffering.max.messages": 1_000_000,
-            "delivery.report.only.error": True,
-            "throttle_cb": on_throttled,
-            "message.timeout.ms": int(spec.drain * 1000),
-        }
-        | spec.client_settings
-    )
+    producer = new_producer(spec, result, {"linger.ms": 5, "delivery.report.only.error": True})
     # A small budget must have room for several chunks.
     chunk = min(_CHUNK, spec.allowed_records // 4) or _CHUNK
     calls = Values(spec).endless_batches(random.Random(spec.seed), chunk)

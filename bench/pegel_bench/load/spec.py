@@ -122,6 +122,7 @@ class ProduceLoad(WriteLoad):
         in_flight: unanswered requests per connection, in a closed loop.
         connections: connections to each leader.
         client_settings: for librdkafka, by its own names; they override those of the load.
+        times_requests: for librdkafka, which otherwise reports only failures, at full load.
         json_values: values are JSON events of varying length, like real traffic.
         payload_file: its lines are the values.
         longest_value_bytes: the longest of these lines, whose mean is ``record_bytes``.
@@ -134,6 +135,7 @@ class ProduceLoad(WriteLoad):
     in_flight: int = 5
     connections: int = 1
     client_settings: dict[str, str] = field(default_factory=dict)
+    times_requests: bool = False
     json_values: bool = False
     payload_file: str = ""
     longest_value_bytes: int = 0
@@ -160,8 +162,8 @@ class ProduceLoad(WriteLoad):
 class EndToEndLoad(ProduceLoad):
     """Records that are also timed until a consumer has them.
 
-    The driver "raw" uses only the first of these fields, and "pegel" uses the others. Only "pegel"
-    has a closed loop, in which an ``in_flight`` of 0 leaves the limit to the producer's buffer.
+    The driver "raw" uses only the first of these fields, and "pegel" uses the others. "raw" has no
+    closed loop. In that loop, an ``in_flight`` of 0 leaves the limit to the producer's buffer.
 
     Attributes:
         reader_each: one consumer per partition instead of per leader.

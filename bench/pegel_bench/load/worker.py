@@ -29,6 +29,10 @@ def _load(spec: Load, control: Control) -> LoadResult:
         from pegel_bench.load import consuming
 
         return consuming.run(spec, control)
+    if isinstance(spec, ProduceLoad) and spec.driver == "librdkafka" and spec.times_requests:
+        from pegel_bench.load import librdkafka_timed
+
+        return librdkafka_timed.run(spec, control)
     if isinstance(spec, EndToEndLoad):
         from pegel_bench.load import end_to_end
 

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import statistics
 import threading
 import time
+from collections.abc import Iterable
+from itertools import pairwise
 
 from pegel.errors import PegelError
-from pegel_bench.load.blocking_client import BlockingClient
+from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.control import PROGRESS_EVERY
 from pegel_bench.load.spec import Load
 
@@ -42,26 +45,31 @@ class HighWatermarks:
     def _follow(self) -> None:
         spec = self._spec
         pause = max(PROGRESS_EVERY, spec.partitions / _PARTITIONS_PER_SECOND)
-        has_leaders = is_last = False
+        by_leader: dict[Address, list[int]] = {}
+        is_last = False
         with contextlib.closing(BlockingClient(spec.bootstrap)) as client:
             while not is_last:
                 is_last = self._stopped.is_set()
                 try:
-                    if not has_leaders:
-                        client.leaders(spec.topic, spec.partitions, wait=0.0)
-                    ends = client.end_offsets(spec.topic, range(spec.partitions))
+                    if not by_leader:
+                        leaders = client.leaders(spec.topic, spec.partitions, wait=0.0)
+                        for partition, leader in enumerate(leaders):
+                            by_leader.setdefault(leader, []).append(partition)
+                    self._sample(client, by_leader.values())
                 except (OSError, PegelError):  # the load itself reports a failure that lasts
-                    has_leaders = False
-                else:
-                    has_leaders = True
-                    self._add(sum(ends.values()), pause)
+                    by_leader = {}
                 self._stopped.wait(pause)
 
-    def _add(self, total: float, pause: float) -> None:
-        now = time.perf_counter()
-        if self._samples:
-            before, known = self._samples[-1]
-            total = max(total, known)  # a new leader's high watermark may be lower at first
-            if now - before > pause + _STALLED_AFTER:
-                self._samples.append((now - pause, known))
-        self._samples.append((now, total))
+    def _sample(self, client: BlockingClient, shares: Iterable[list[int]]) -> None:
+        """Ask each leader for its share of the partitions. Raises OSError, PegelError."""
+        total, answered_at = 0.0, [time.perf_counter()]
+        for partitions in shares:
+            total += sum(client.end_offsets(self._spec.topic, partitions).values())
+            answered_at.append(time.perf_counter())
+        at = statistics.fmean(answered_at[1:])  # busy leaders respond long after each other
+        # A new leader's high watermark may be lower at first.
+        known = self._samples[-1][1] if self._samples else total
+        if any(later - earlier > _STALLED_AFTER for earlier, later in pairwise(answered_at)):
+            at = answered_at[-1]
+            self._samples.append((at - PROGRESS_EVERY, known))
+        self._samples.append((at, max(total, known)))

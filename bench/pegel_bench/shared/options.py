@@ -71,14 +71,14 @@ class ListOf(click.ParamType):  # type: ignore[type-arg]
         parts = [part.strip() for part in str(value).split(",")]
         try:
             for part in parts:
-                float(part.rstrip(ascii_letters) if self._has_units else part)
+                float((self._has_units and part.rstrip(f"{ascii_letters}/ ")) or part)
         except ValueError:
             self.fail(
                 f"{value!r} is not a plain number such as 1000, or a list such as 100,1000",
                 param,
                 ctx,
             )
-        if any(re.fullmatch("0[0-9]{2} ?[a-zA-Z]*", part) for part in parts[1:]):
+        if any(re.fullmatch("0[0-9]{2} ?[a-zA-Z/]*", part) for part in parts[1:]):
             self.fail(
                 f"commas separate the values: write {''.join(parts)}, not {value}", param, ctx
             )

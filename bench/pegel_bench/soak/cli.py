@@ -9,9 +9,12 @@ import click
 
 from pegel_bench.shared.lines import progress_lines
 from pegel_bench.shared.options import INTERRUPTED
+from pegel_bench.shared.rates import Rate, check_rate
 from pegel_tools.cli.shared.options import fail, parse_settings
 from pegel_tools.cli.shared.output import print_json, print_table
 from pegel_tools.cli.shared.value_types import Directory, Number
+
+_RATE_MIN, _RATE_MAX = 10, 100_000
 
 
 @click.command(
@@ -24,8 +27,8 @@ from pegel_tools.cli.shared.value_types import Directory, Number
     "--rate",
     default=1000,
     show_default=True,
-    type=click.IntRange(10, 100_000),
-    help="Records per second, of half a kilobyte each.",
+    type=Rate(min=_RATE_MIN, max=_RATE_MAX),
+    help="Records per second, of half a kilobyte each, such as 500, 10k or 5MB/s.",
 )
 @click.option(
     "--keep-mib",
@@ -72,7 +75,9 @@ from pegel_tools.cli.shared.value_types import Directory, Number
 @click.option("--sasl", is_flag=True, help="Require authentication.")
 @click.option("--data-dir", type=Directory(), help="Keep the cluster's data here.")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document, not a table.")
-def soak(as_json: bool, minutes: float, settings: tuple[str, ...], **chosen: object) -> None:
+def soak(
+    as_json: bool, minutes: float, rate: float, settings: tuple[str, ...], **chosen: object
+) -> None:
     """Run a local cluster under load for a long time, with retention, compaction and restarts.
 
     A consumer reads a topic with short retention: each record must arrive once and in order. A
@@ -96,7 +101,9 @@ def soak(as_json: bool, minutes: float, settings: tuple[str, ...], **chosen: obj
     from pegel.testing import ClusterError
     from pegel_bench.soak import report
     from pegel_bench.soak.run import Options, Soak
+    from pegel_bench.soak.streams import value_of
 
+    chosen["rate"] = round(check_rate(rate, len(value_of(0)), least=_RATE_MIN, most=_RATE_MAX))
     of_brokers = parse_settings(settings, "--set")
     options = Options(seconds=minutes * 60, settings=of_brokers, **chosen)  # type: ignore[arg-type]
     if options.replication > options.brokers:

@@ -72,7 +72,7 @@ class Queues:
     shortened_above: float = math.inf
     loses_above: float = math.inf
 
-    def run(self, spec, *_):
+    def run(self, spec, *_, **__):
         acknowledged, consumed, late = Latencies(), Latencies(), Latencies()
         sent = appended = copied = 0.0
         for number in range(int((spec.warm_up + spec.seconds) * spec.rate)):
@@ -168,7 +168,7 @@ def test_a_lost_record_ends_the_search_and_fails_the_run(search):
 class ShortLines(Queues):
     """Each request has five lines of 20 bytes, whatever the load expects."""
 
-    def run(self, spec: ProduceLoad, *_: object) -> LoadResult:
+    def run(self, spec: ProduceLoad, *_: object, **__: object) -> LoadResult:
         count = int(spec.seconds * spec.rate)
         return replace(super().run(spec), requests=count, sent=5 * count, bytes=100 * count)
 
