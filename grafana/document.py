@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import math
+import re
 from dataclasses import dataclass
 
+import yaml
 from prometheus_client import CollectorRegistry, GCCollector, ProcessCollector
 
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
@@ -18,6 +20,7 @@ from pegel_broker.monitoring.metrics.declared import (
     MAX_TOPIC_SERIES,
 )
 from pegel_broker.monitoring.metrics.group_lag import MAX_SERIES
+from pegel_deploy.files import packaged
 from pegel_tools.addons.mirror.metrics import MIRROR
 from pegel_tools.addons.registry.metrics import REGISTRY
 from pegel_tools.exporter.declared import EXPORTER
@@ -148,6 +151,29 @@ def _runtime() -> list[str]:
     ]
 
 
+def _recorded() -> list[str]:
+    """The series of the recording rules, each with the comment above its rule."""
+    text = packaged("prometheus/rules")["recording.yml"]
+    meanings = {name: said for said, name in re.findall(r"# (.*)\n *- record: (\S+)", text)}
+    rows = []
+    for group in yaml.safe_load(text)["groups"]:
+        for rule in group["rules"]:
+            kept = re.search(r"by \((.*?)\)", rule["expr"])
+            labels = kept[1].split(", ") if kept else ["instance"]
+            told = ", ".join(f"`{one}`" for one in labels if one not in {"cluster", "job", "le"})
+            rows.append(f"| `{rule['record']}` | {told} | {meanings[rule['record']]} |")
+    return [
+        "## Recorded series",
+        "",
+        "Prometheus computes these from the nodes' metrics, with Pegel's recording rules. All have",
+        "the labels `cluster` and `job`. A name that ends in `5m` covers five minutes.",
+        "",
+        "| series | labels | meaning |",
+        "|---|---|---|",
+        *rows,
+    ]
+
+
 def document() -> str:
     """The page as Markdown."""
     lines = [_HEAD, BROKER.markdown(), *_runtime(), "### Labels", ""]
@@ -159,7 +185,7 @@ def document() -> str:
         "|---|---|---|",
     ]
     lines += [f"| `{name}` | {text} | {bound:,} |" for name, (text, bound) in LABELS.items()]
-    lines += ["", *_cost()]
+    lines += ["", *_cost(), "", *_recorded()]
     lines += [
         "",
         "## `pegel exporter`",

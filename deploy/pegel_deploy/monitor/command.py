@@ -16,6 +16,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -29,7 +30,14 @@ from pegel.runtime.free_ports import Ports
 from pegel.runtime.network import RealNetwork
 from pegel.runtime.parsing.addresses import parse_address, write_address
 from pegel_broker.local_cluster import layout
-from pegel_deploy.monitor import configuration, discovery, logins, own_rules
+from pegel_deploy.monitor import (
+    built_in_rules,
+    configuration,
+    discovery,
+    logins,
+    own_rules,
+    reloading,
+)
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
 from pegel_deploy.monitor.stack import (
@@ -73,6 +81,14 @@ def _addresses(_context: click.Context, _option: click.Parameter, texts: Any) ->
             for part in parts
             if part
         ]
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+
+
+def _alerts(_context: click.Context, _option: click.Parameter, texts: Any) -> list[str]:
+    try:
+        names = (part.strip() for text in texts for part in text.split(","))
+        return list(dict.fromkeys(map(built_in_rules.alert_named, filter(None, names))))
     except ValueError as error:
         raise click.BadParameter(str(error)) from None
 
@@ -135,6 +151,14 @@ def _url(_context: click.Context, _option: click.Parameter, text: str | None) ->
     help="Send alerts to your own Alertmanager, at this URL or HOST:PORT, and start none.",
 )
 @click.option(
+    "--without-alert",
+    "without_alerts",
+    multiple=True,
+    callback=_alerts,
+    metavar="NAME",
+    help="Turn a built-in alert off, such as PegelLagGrowing. May be repeated.",
+)
+@click.option(
     "--compose",
     type=Directory(path_type=Path),
     metavar="DIRECTORY",
@@ -159,14 +183,16 @@ def monitor(
     docker: str | None,
     history: Path | None,
     own_alertmanager: str | None,
+    without_alerts: list[str],
     **ports: int,
 ) -> None:
     """Run Prometheus and Grafana for a cluster, with Pegel's alerts and dashboards.
 
     Grafana and Alertmanager are started if they are installed; if one fails, the others go on. All
     run until Ctrl-C, and keep no data without --history. Brokers that join are monitored too.
-    Your own rules are read from pegel-rules/*.yml in the current directory. If the nodes of --node
-    need a login, it comes from --command-config, PEGEL_USER or PEGEL_TOKEN_FILE.
+    Your own rules are read from pegel-rules/*.yml in the current directory, and again whenever they
+    change. If the nodes of --node need a login, it comes from --command-config, PEGEL_USER or
+    PEGEL_TOKEN_FILE.
 
     \b
     pegel monitor                              for this directory's `pegel up`
@@ -199,7 +225,11 @@ def monitor(
     else:
         cluster = _local_cluster(Path(data_dir))
     targets = replace(
-        cluster.targets, apps=apps, alertmanager=own_alertmanager, rules=own_rules.read()
+        cluster.targets,
+        apps=apps,
+        alertmanager=own_alertmanager,
+        rules=own_rules.read(),
+        without_alerts=without_alerts,
     )
     cluster = replace(cluster, targets=targets)
     if compose:
@@ -318,13 +348,20 @@ def _run(cluster: Cluster, ports: Mapping[str, int], history: Path | None = None
     try:
         with suppress(KeyboardInterrupt), closing(Ports()) as free:
             echo(f"{'nodes':<14}{', '.join(f'http://{n}/' for n in cluster.targets.nodes)}")
-            for name, where in Stack(processes, folder, ports, free, history).start(cluster):
+            stack = Stack(processes, folder, ports, free, history)
+            for name, where in stack.start(cluster):
                 echo(f"{name:<14}{where}")
             echo(f"{'own rules':<14}{own_rules.described(cluster.targets.rules)}")
+            if cluster.targets.without_alerts:
+                echo(f"{'alerts off':<14}{', '.join(cluster.targets.without_alerts)}")
             echo("Ctrl-C stops the monitoring")
             nodes = discovery.Discovery(folder, cluster.targets.nodes, cluster.find_nodes)
-            for message in processes.watch(needed="Prometheus", chore=nodes.refresh):
-                click.echo(f"pegel: {message}", err=True)
+            prometheus = reloading.Prometheus(processes, folder, stack.prometheus)
+            rules = reloading.RuleWatcher(cluster.targets.rules, prometheus.load)
+            for message in processes.watch(
+                needed="Prometheus", chore=lambda: chain(nodes.refresh(), rules.refresh())
+            ):
+                echo(f"pegel: {message}", err=True)
     finally:
         processes.stop()
     _clean_up(folder, keep_logs=processes.has_failures)

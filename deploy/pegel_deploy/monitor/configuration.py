@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -11,7 +10,7 @@ from urllib.parse import urlsplit
 
 from pegel.runtime.parsing.addresses import parse_address
 from pegel_deploy.files import packaged
-from pegel_deploy.monitor import grafana_settings, own_rules
+from pegel_deploy.monitor import built_in_rules, grafana_settings, own_rules
 from pegel_deploy.monitor.logins import PageLogin
 
 BENCH = "localhost:9310"
@@ -60,6 +59,7 @@ class Targets:
         login: for nodes that require authentication.
         exporter_token: for an exporter that requires authentication.
         rules: the text of the user's own rule files, by name.
+        without_alerts: the built-in alerts that are turned off.
     """
 
     nodes: Sequence[str]
@@ -70,6 +70,7 @@ class Targets:
     login: PageLogin | None = None
     exporter_token: str = field(default="", repr=False)
     rules: Mapping[str, str] = field(default_factory=dict)
+    without_alerts: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,8 +88,8 @@ def nodes_json(nodes: Sequence[str]) -> str:
 
 
 def prometheus_yml(targets: Targets, *, discovers: bool = False) -> str:
-    """With ``discovers``, Prometheus takes the nodes from ``NODES_FILE`` whenever that changes."""
-    own = f", {own_rules.FOLDER}/*" if targets.rules else ""
+    """With ``discovers``, the nodes are in ``NODES_FILE``, and they and the rules may change."""
+    own = f", {own_rules.FOLDER}/*" if targets.rules or discovers else ""
     lines = [
         "global:",
         "  scrape_interval: 5s",
@@ -137,23 +138,15 @@ def program_files(targets: Targets) -> dict[str, str]:
     files = {PROMETHEUS_FILE: prometheus_yml(targets), ALERTMANAGER_FILE: _ALERTMANAGER}
     if targets.login is not None:
         files[f"prometheus/{_PASSWORD_FILE}"] = targets.login.secret
-    files |= {f"prometheus/{own_rules.FOLDER}/{name}": text for name, text in targets.rules.items()}
-    for folder in (
-        "prometheus/rules",
-        "dashboards",
-        "provisioning/dashboards",
-        "provisioning/datasources",
-    ):
+    files |= built_in_rules.files(targets.without_alerts) | own_rule_files(targets.rules)
+    for folder in ("dashboards", "provisioning/dashboards", "provisioning/datasources"):
         files |= {f"{folder}/{name}": text for name, text in packaged(folder).items()}
     return files
 
 
-def rules_without_keep_firing() -> dict[str, str]:
-    """The rule files for a Prometheus that does not know ``keep_firing_for``, by path."""
-    return {
-        f"prometheus/rules/{name}": re.sub(r"(?m)^ *keep_firing_for:.*\n", "", text)
-        for name, text in packaged("prometheus/rules").items()
-    }
+def own_rule_files(rules: Mapping[str, str]) -> dict[str, str]:
+    """The copies of the user's rule files, by path."""
+    return {f"prometheus/{own_rules.FOLDER}/{name}": text for name, text in rules.items()}
 
 
 def compose_files(
@@ -170,14 +163,13 @@ def compose_files(
     have the option ``z``, without which SELinux keeps containers from reading them.
     """
     if desktop:
-        targets = Targets(
+        targets = replace(
+            targets,
             nodes=_from_desktop(targets.nodes),
             exporters=_from_desktop(targets.exporters),
             apps=_from_desktop(targets.apps),
             benches=_from_desktop(targets.benches),
             alertmanager=targets.alertmanager and _url_from_desktop(targets.alertmanager),
-            login=targets.login,
-            rules=targets.rules,
         )
     alertmanager = f"{'alertmanager' if desktop else 'localhost'}:{ports['alertmanager']}"
     files = program_files(replace(targets, alertmanager=targets.alertmanager or alertmanager))

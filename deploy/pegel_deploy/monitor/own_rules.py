@@ -38,5 +38,5 @@ def _text_of(path: Path) -> str:
 def described(rules: Mapping[str, str]) -> str:
     """Name the user's rule files; if there are none, say where they belong."""
     if not rules:
-        return f"none; put yours into {FOLDER}/*.yml, and start again"
+        return f"none; put yours into {FOLDER}/*.yml"
     return ", ".join(f"{FOLDER}/{name}" for name in rules)

@@ -118,7 +118,7 @@ class Processes:
         self._tethers[name] = Tether(process.pid, group=True)
         deadline = time.monotonic() + _READY_SECONDS
         while process.poll() is None and time.monotonic() < deadline:
-            self._pause()
+            self.pause()
             if fetch(ready_url) is not None:
                 return
         raise MonitorError(self._failure(name, "did not start", self._drop(name)))
@@ -128,7 +128,7 @@ class Processes:
         for _ in range(attempts):
             if fetch(url) is not None:
                 return True
-            self._pause()
+            self.pause()
         return False
 
     def watch(self, needed: str, chore: Callable[[], Iterable[str]] = tuple) -> Iterator[str]:
@@ -137,7 +137,7 @@ class Processes:
         ``chore`` runs every few seconds, and its messages are yielded too.
         """
         for turn in itertools.count():
-            self._pause()
+            self.pause()
             if turn % _POLLS_PER_CHORE == 0:
                 yield from chore()
             for name in [name for name, one in self._running.items() if one.poll() is not None]:
@@ -145,6 +145,10 @@ class Processes:
                 if name == needed:
                     raise MonitorError(message)
                 yield message
+
+    def ask_to_reload(self, name: str) -> None:
+        """Send SIGHUP to a program and its children."""
+        _signal_group(self._running[name], signal.SIGHUP)
 
     def _drop(self, name: str) -> int | None:
         """End a program. Return its exit status if it had ended by itself."""
@@ -167,7 +171,7 @@ class Processes:
         for tether in self._tethers.values():
             tether.cut()
 
-    def _pause(self) -> None:
+    def pause(self) -> None:
         if self._is_stopped():
             raise KeyboardInterrupt
         time.sleep(_POLL_SECONDS)

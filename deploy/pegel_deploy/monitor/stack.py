@@ -11,7 +11,13 @@ from pathlib import Path
 
 from pegel.runtime.free_ports import HOST, Ports
 from pegel.runtime.own_programs import module_command
-from pegel_deploy.monitor import configuration, grafana_settings, own_rules, programs
+from pegel_deploy.monitor import (
+    built_in_rules,
+    configuration,
+    grafana_settings,
+    own_rules,
+    programs,
+)
 from pegel_deploy.monitor.configuration import Targets
 from pegel_deploy.monitor.discovery import Finder
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
@@ -79,7 +85,11 @@ def choose_ports(cluster: Cluster, given: Mapping[str, int]) -> dict[str, int]:
 
 
 class Stack:
-    """``ports`` are by the name of the program in lower case; 0 picks a free one."""
+    """``ports`` are by the name of the program in lower case; 0 picks a free one.
+
+    Attributes:
+        prometheus: its address, once it has started.
+    """
 
     def __init__(
         self,
@@ -94,6 +104,7 @@ class Stack:
         self._ports = ports
         self._free = free
         self._history = history or folder / "prometheus-data"
+        self.prometheus = ""
 
     def start(self, cluster: Cluster) -> Iterator[tuple[str, str]]:
         """Yields each program's name, and where it is or why it is not. Raises MonitorError."""
@@ -114,10 +125,10 @@ class Stack:
             alertmanager, about = self._start_alertmanager()
         yield "Alertmanager", about
         targets = replace(targets, alertmanager=alertmanager)
-        (prometheus, about), notes = self._start_prometheus_of_any_age(targets)
+        (self.prometheus, about), notes = self._start_prometheus_of_any_age(targets)
         yield "Prometheus", about
         yield from (("", note) for note in notes)
-        yield "Grafana", self._start_grafana(prometheus)
+        yield "Grafana", self._start_grafana(self.prometheus)
 
     def _address(self, name: str) -> str:
         return f"{HOST}:{self._ports[name] or self._free.find(1)[0]}"
@@ -169,7 +180,8 @@ class Stack:
         except MonitorError:
             if "field keep_firing_for not found" not in self._processes.output_of("Prometheus"):
                 raise
-        configuration.write(self._folder, configuration.rules_without_keep_firing())
+        rules = built_in_rules.files(targets.without_alerts, keep_firing=False)
+        configuration.write(self._folder, rules)
         try:
             return self._start_prometheus(targets), _WITHOUT_KEEP_FIRING
         except MonitorError as error:
@@ -181,8 +193,10 @@ class Stack:
         nodes = configuration.nodes_json(targets.nodes)
         (self._folder / configuration.NODES_FILE).write_text(nodes)
         address = self._address("prometheus")
-        command, obstacle = programs.in_its_place(prometheus_program())
-        command += [
+        program, obstacle = programs.in_its_place(prometheus_program())
+        command = [
+            "nohup",  # SIGHUP reloads the rules, and must not end a script around Prometheus
+            *program,
             f"--config.file={file}",
             f"--web.listen-address={address}",
             f"--storage.tsdb.path={self._history}",
