@@ -82,7 +82,7 @@ class Reader:
 
     def _read(self) -> None:
         while not self._is_closed.is_set():
-            message = self._consumer.poll(_POLL_SECONDS)
+            message: Any = self._consumer.poll(_POLL_SECONDS)
             if message is None:
                 continue
             if (error := message.error()) is None:
