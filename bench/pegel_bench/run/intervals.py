@@ -11,8 +11,10 @@ from pegel_bench.load.control import PROGRESS_EVERY
 from pegel_bench.load.latencies import BUCKETS
 from pegel_bench.load.spec import LoadResult
 
-# A long measurement has longer intervals, so that it has at most this many.
+# A long measurement has longer intervals, so that its reports make at most this many.
 INTERVALS_MAX = 400
+# Gaps between the reports add at most this many.
+_DIVISIONS_MAX = 100
 _SHORTEST = PROGRESS_EVERY / 2
 
 # A growing total: (seconds, amount), in the order of time.
@@ -81,6 +83,8 @@ def intervals(
     if not courses:
         return []
     times = [*(one.at for one in max(courses, key=len)[:-1]), end]
+    if high_watermarks:
+        times = _without_gaps(times)
     records = _sums([[(one.at, one.records) for one in course] for course in courses], times)
     sizes = _sums([[(one.at, one.bytes) for one in course] for course in courses], times)
     if high_watermarks and records[-1]:
@@ -123,9 +127,18 @@ def _value_at(curve: Curve, at: float) -> float:
 
 
 def _near(course: Sequence[Totals], at: float) -> Totals:
-    """Return the report that is closest to this time."""
-    after = bisect_left(course, at, key=lambda one: one.at)
-    return min(course[max(0, after - 1) : after + 1], key=lambda one: abs(one.at - at))
+    """Return the latest report until this time, or just after: workers report out of step."""
+    return course[bisect_left(course, at + _SHORTEST, key=lambda one: one.at) - 1 if at else 0]
+
+
+def _without_gaps(times: Sequence[float]) -> list[float]:
+    """Divide the intervals in which the workers did not report, as when they wait for a broker."""
+    step = max(PROGRESS_EVERY, times[-1] / _DIVISIONS_MAX)
+    found = []
+    for start, stop in pairwise(times):
+        parts = max(1, int((stop - start) / step))
+        found += [start + (stop - start) * n / parts for n in range(parts)]
+    return [*found, times[-1]]
 
 
 def _latencies(spans: Sequence[tuple[Totals, Totals]]) -> dict[str, float]:

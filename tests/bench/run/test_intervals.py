@@ -84,6 +84,12 @@ def test_with_high_watermarks_records_count_when_the_replicas_have_them():
     assert [one["mb_per_s"] for one in found] == pytest.approx([0.08] * 4)
 
 
+def test_high_watermarks_show_a_stall_during_which_the_worker_does_not_report():
+    samples = [(100.25, 10), (100.75, 10), (101, 40)]
+    found = intervals([worker([10] * 4, acknowledges=False, reported=1)], 1.0, samples)
+    assert rates(found) == pytest.approx([40, 0, 0, 120])
+
+
 def test_a_long_run_has_longer_intervals():
     found = intervals([worker([1] * 20_000)], 5_000)
     assert INTERVALS_MAX / 3 < len(found) <= INTERVALS_MAX
