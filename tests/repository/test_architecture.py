@@ -14,6 +14,7 @@ from tests.repository.sources import ROOT, nodes
 pytestmark = pytest.mark.ci
 
 SOURCES = ("client", "tools", "controller", "broker", "bench", "deploy", "dev", "tests")
+READMES = [f"{name}/README.md" for name in SOURCES if (ROOT / name / "README.md").exists()]
 _IDENTIFIER = re.compile(r"[A-Za-z_]\w*")
 _PATH = re.compile(r"[\w.-]*/[\w./-]*")
 _DECLARATION = re.compile(r"^ *(?:async )?(class|def) (\w+)", re.MULTILINE)
@@ -105,7 +106,7 @@ def _exists(name: str) -> bool:
     return all(map(_is_word, _IDENTIFIER.findall(name)))
 
 
-@pytest.mark.parametrize("page", ["ARCHITECTURE.md", "docs/contributing/extending.md"])
+@pytest.mark.parametrize("page", ["ARCHITECTURE.md", "docs/contributing/extending.md", *READMES])
 def test_every_name_in_the_page_exists(page: str) -> None:
     missing = [name for name in _names(page) if not _exists(name)]
     assert not missing, f"{page} names what is nowhere: {missing}"

@@ -17,8 +17,8 @@ def rows(page):
     return [line[2:-2].split(" | ") for line in lines if line.startswith("| ")]
 
 
-def test_the_architecture_shows_each_standing_with_its_rules():
-    shown = {row[0]: row[1:] for row in rows("ARCHITECTURE.md") if len(row) == 8}
+def test_the_brokers_page_shows_each_standing_with_its_rules():
+    shown = {row[0]: row[1:] for row in rows("broker/README.md") if len(row) == 8}
     del shown["standing"]
     assert shown == {
         one.name: [rule.name.lower() for rule in one[1:]]

@@ -1,7 +1,7 @@
 """The three interfaces to the outside world: clock, network, disk.
 
-Everything above them runs the same code in production and in simulation. Nothing else in the
-packages opens a file or socket, or reads a clock.
+A running node reaches the outside world through them, so the simulation can run the same code.
+Commands, the start of a process and the client's timeouts also use files and clocks directly.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ Without a lease, a leader cannot know whether another broker has taken over. The
 every write as acks=all, so it can acknowledge nothing after a takeover. It also asks the other
 brokers whether their metadata still lists it as live (``Witnesses``). The answers tell the leader
 when to turn its clients away. They also confirm its leadership for coordinator responses that
-involve no write. ARCHITECTURE.md has the whole argument.
+involve no write. broker/README.md has the whole argument.
 """
 
 from __future__ import annotations

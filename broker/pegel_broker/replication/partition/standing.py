@@ -1,6 +1,6 @@
 """The answers to "does this replica still lead?", and the operations that each answer allows.
 
-``Authority.standing`` computes the answer. ARCHITECTURE.md explains why the table is safe. This
+``Authority.standing`` computes the answer. broker/README.md explains why the table is safe. This
 module is pure.
 """
 
