@@ -20,7 +20,7 @@ class WrongLineError(PegelError):
 
     def __init__(self, line: int, why: str) -> None:
         super().__init__(f"line {line} {why}")
-        self.line = line
+        self.line, self.why = line, why
 
 
 class Columns(NamedTuple):

@@ -11,7 +11,12 @@ import pytest
 from pegel.producer.lines import Columns, PlainLines, WrongLineError
 from pegel.protocol.record_batch.columns import RecordColumns
 from pegel.types import ConsumerBatch
-from pegel_tools.cli.records.csv_input import CsvRows, WholeRows, without_csv_syntax
+from pegel_tools.cli.records.csv_input import (
+    CsvRows,
+    WholeRows,
+    without_csv_syntax,
+    without_empty_rows,
+)
 from pegel_tools.cli.records.portions import Portions
 from pegel_tools.cli.records.printing import format_batch
 from pegel_tools.cli.records.record_format import RecordFormat, readable_time
@@ -97,6 +102,26 @@ def test_a_spreadsheet_gets_text_as_text():
     batch = _batch(*(text.encode() for text in kept + marked))
     rows = csv.reader(io.StringIO(format_batch(batch, len(batch), "csv").decode(), newline=""))
     assert [row[5] for row in rows] == kept + [f"'{text}" for text in marked]
+
+
+@pytest.mark.parametrize("separator", ",;")
+def test_no_cell_is_a_formula_with_either_separator(separator):
+    rng, letters = random.Random(1), [*'=+-@;," \t\na', "\r\n"]
+    batch = _batch(*("".join(rng.choices(letters, k=5)).encode() for _ in range(3000)))
+    text = format_batch(batch, len(batch), "csv").decode()
+    rows = csv.reader(io.StringIO(text, newline=""), delimiter=separator)
+    starts = {cell.lstrip()[:2] for row in rows for cell in row}
+    assert not {start for start in starts if start.startswith(("=", "+", "@", "-a", "-="))}
+
+
+def test_semicolons_without_a_formula_stay_as_they_are():
+    assert b',"a;-5;b; c;-1,5",' in format_batch(_batch(b"a;-5;b; c;-1,5"), 1, "csv")
+
+
+def test_an_error_names_its_line_after_empty_rows():
+    split = without_empty_rows(PlainLines(b",", ()))
+    with pytest.raises(WrongLineError, match="line 14 has no ','"):
+        split([b"a,1", b"", b",,", b"wrong"], 10)
 
 
 def test_a_time_is_readable():

@@ -61,7 +61,15 @@ class CsvRows:
 
 def without_empty_rows(split: Split) -> Split:
     """For the lines of ``CsvRows``, if ``split`` would take an empty line for a record."""
-    return lambda lines, before: split([line for line in lines if line.strip(b",;\t ")], before)
+
+    def filled(lines: list[bytes], before: int) -> Columns:
+        numbers = [n for n, line in enumerate(lines, before + 1) if line.strip(b",;\t ")]
+        try:
+            return split([lines[number - before - 1] for number in numbers], before)
+        except WrongLineError as error:
+            raise WrongLineError(numbers[error.line - before - 1], error.why) from None
+
+    return filled
 
 
 class WholeRows:

@@ -18,7 +18,12 @@ _COLUMNS = b"topic,partition,offset,timestamp,key,value,headers\r\n"
 _PLAIN_NUMBER = re.compile(r"-?(?=[0-9.]{1,15}\Z)(0|[1-9][0-9]*)(\.[0-9]+)?")
 # A spreadsheet would run a formula, and would turn 007, 1e5 or a long id into another number.
 _NOT_TEXT = re.compile(r"\s*([-=+@＝＋－＠]|[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?\s*\Z)")
-_WITHIN_LINES = re.compile(r"(?:[^\r\n\t]|\r(?!\n))+")
+# A spreadsheet that separates at semicolons, as in much of Europe, ignores the quotes after a
+# comma. It begins a new cell after each semicolon or line break in the text.
+_BEFORE_FORMULA = re.compile(
+    r'[;\n](?=(?:[^\S\n]|")*+[-=+@＝＋－＠])(?! *-[0-9.,]++(?:[;\r\n]|\Z))'
+)
+_WITHIN_LINES = re.compile(r"(?:[^\r\n\t]|\r(?!\n))++")
 
 
 def csv_heading(*, is_terminal: bool) -> bytes:
@@ -48,4 +53,6 @@ def _cell(data: bytes | None) -> str:
         text = _WITHIN_LINES.sub(lambda found: visible(found[0]), text)
     if _NOT_TEXT.match(text) and not _PLAIN_NUMBER.fullmatch(text):
         text = f"'{text}"
+    if ";" in text or "\n" in text:
+        text = _BEFORE_FORMULA.sub(r"\g<0>'", text)
     return '"' + text.replace('"', '""') + '"'
