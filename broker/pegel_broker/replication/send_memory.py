@@ -60,6 +60,13 @@ class SendMemory:
         """Return how many bytes of cached batches the next response may hold in memory."""
         return MAX_ANSWER_MEMORY_BYTES if self.bytes < MAX_NODE_MEMORY_BYTES // 2 else 0
 
+    def filtered_bytes(self) -> int:
+        """Like ``answer_bytes``, for batches that are filtered and so cannot stay in their file.
+
+        Until the node's limit is reached, such a response may hold as much as a piece of a file.
+        """
+        return 0 if self.is_full else max(self.answer_bytes(), PIECE_BYTES)
+
     def piece_bytes(self) -> int:
         """Return how many bytes to read from a file next."""
         return LEAST_PIECE_BYTES if self.is_full else PIECE_BYTES

@@ -12,7 +12,7 @@ from pegel.protocol.record_batch.retain import empty_batch
 from pegel_broker.log import ReadResult
 from pegel_broker.log.read.empty_batches import skip_empty_batches
 from pegel_broker.log.read.file_slice import FileSlice
-from pegel_broker.replication.send_memory import SendMemory
+from pegel_broker.replication.send_memory import MAX_NODE_MEMORY_BYTES, SendMemory
 
 EMPTIED = 15
 
@@ -55,7 +55,7 @@ async def test_a_follower_copies_the_empty_batches(is_in_sync):
 async def test_a_consumer_gets_no_empty_batch_between_records(has_memory, monkeypatch):
     """kafka-go crashes at two in a row. Without memory, a large batch stays in its file."""
     if not has_memory:
-        monkeypatch.setattr(SendMemory, "answer_bytes", lambda _: 0)
+        monkeypatch.setattr(SendMemory, "filtered_bytes", lambda _: 0)
     header = read_header(records(b"gone"))._replace(partition_leader_epoch=0)
     async with Replicas(1) as replicas:
         replicas.create(1, cleanup_policy="compact")
@@ -79,6 +79,17 @@ async def test_a_consumer_gets_no_empty_batch_between_records(has_memory, monkey
                     ["stored"] if is_stored else [h.base_offset for _, h in iter_batches(part)]
                 )
         assert received == [2, 5, 8 if has_memory else "stored", 11]
+
+
+async def test_a_few_stalled_consumers_do_not_limit_the_others_to_one_batch():
+    async with unhurried_node() as node:
+        await node.create("t", cleanup_policy="compact")
+        client = await node.connect()
+        for _ in range(10):
+            await produce(client, "t", records(bytes(16_000), keys=[b"key"]))
+        node.node.replicas.sending.bytes += MAX_NODE_MEMORY_BYTES // 2
+        (data,) = await fetch(client, fetch_request("t", 0))
+    assert len(list(iter_batches(data.records))) == 10
 
 
 @pytest.mark.parametrize("is_cached", [False, True])

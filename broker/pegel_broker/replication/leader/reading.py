@@ -172,11 +172,9 @@ class FetchReader:
         if room <= 0 and self.size:
             result.next_offset = offset
             return
-        memory = (
-            _UNLIMITED_BYTES
-            if all_in_memory
-            else self._context.sending.answer_bytes() - self._in_memory
-        )
+        sending = self._context.sending
+        allowed = sending.filtered_bytes() if skips_empty else sending.answer_bytes()
+        memory = _UNLIMITED_BYTES if all_in_memory else allowed - self._in_memory
         room, memory, min_one = max(room, 0), max(memory, 0), self.size == 0
         # Only batches in memory can be left out. If the response may hold no more, the read is so
         # small that only a single large batch stays in its file.
