@@ -4,6 +4,7 @@ import asyncio
 from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from decimal import Decimal
+from enum import Enum
 from itertools import islice
 from uuid import UUID
 
@@ -58,6 +59,10 @@ def test_to_json_writes_the_usual_types():
     }
 
 
+def test_to_json_writes_the_value_of_an_enum():
+    assert pegel.to_json([Enum("State", {"PAID": "paid"}).PAID]) == b'["paid"]'
+
+
 def test_the_variable_names_the_cluster_unless_an_address_is_given(monkeypatch):
     with served() as named, served() as given:
         monkeypatch.setenv("PEGEL_BOOTSTRAP", named.bootstrap)
@@ -108,3 +113,19 @@ async def test_a_consumer_may_start_before_its_topic(options):
                 await other.create_topic("late", partitions=1)
                 await other.send("late", "second")
             assert (await asyncio.wait_for(anext(consumer), 60)).value == b"second"
+
+
+@pytest.mark.parametrize("options", [{}, {"group": "g", "group_protocol": "classic"}])
+async def test_a_waiting_pattern_finds_its_first_topic_before_the_usual_look(options, monkeypatch):
+    monkeypatch.setattr("pegel.consumer.topics._LOOK_AGAIN", 3600.0)
+    async with unhurried_node() as node:
+        bootstrap = write_address(*node.node.addresses.client)
+        settings = pegel.ClientOptions(metadata_max_age=3600.0)
+        async with (
+            pegel.AsyncClient(bootstrap, options=settings) as client,
+            client.consumer("^late", wait_for_topic=True, **options) as consumer,
+        ):
+            await consumer.wait_for_assignment()
+            await client.create_topic("late-1", partitions=1)
+            await client.send("late-1", "first")
+            assert (await asyncio.wait_for(anext(consumer), 60)).value == b"first"

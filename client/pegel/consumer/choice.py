@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST
@@ -38,6 +38,7 @@ class Choice:
         self._waits_for_topics = options.wait_for_topic
         self._names = topics.names  # and those that match the patterns
         self._watch: TopicWatch | None = None
+        self._wake: Callable[[], None] | None = None
         self._reset_time = LATEST if options.offset_reset == "latest" else EARLIEST
         # Partitions that appear while the consumer runs are read from their beginning.
         self._start_of_new = self._reset_time
@@ -69,13 +70,24 @@ class Choice:
         """Add the topics that match; the caller passes the result to ``follow``, or ends it."""
         if self._has_group or not self.topics.patterns:
             return None
-        watch = TopicWatch(self._cluster, self.topics, self._on_topics)
+        watch = TopicWatch(
+            self._cluster, self.topics, self._on_topics, is_waiting=self._waits_for_topics
+        )
         await watch.begin()
         return watch
 
-    def follow(self, partitions: Sequence[TopicPartition], watch: TopicWatch | None) -> None:
-        """The consumer starts to run, with the result of ``find_partitions``."""
-        self._watch, self._start_of_new = watch, EARLIEST
+    def follow(
+        self,
+        partitions: Sequence[TopicPartition],
+        watch: TopicWatch | None,
+        wake: Callable[[], None],
+    ) -> None:
+        """The consumer starts to run, with the result of ``find_partitions``.
+
+        Args:
+            wake: makes the fetcher look at the subscription again.
+        """
+        self._watch, self._start_of_new, self._wake = watch, EARLIEST, wake
         self.look_for_missing()
         if not self.is_left_to_group:
             self._add(partitions)
@@ -116,3 +128,5 @@ class Choice:
             if tp.topic not in names:
                 self._subscription.remove(tp)
         self.add_new_partitions()
+        if self._wake is not None:  # An idle fetcher would wait for the next metadata.
+            self._wake()

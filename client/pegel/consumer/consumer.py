@@ -545,7 +545,7 @@ class Consumer(Generic[K, V]):
             ends=origin.ends,
         )
         metadata.listen(self._on_metadata)
-        choice.follow(partitions, watch)
+        choice.follow(partitions, watch, self._running.fetcher.wake)
         await self._running.start_at(origin, wait)
 
     def _on_metadata(self) -> None:

@@ -14,6 +14,8 @@ from pegel.types import check_topic_name
 
 # Seconds between two looks for new topics, if the client has to look for them.
 _LOOK_AGAIN = 30.0
+# The same, while a consumer waits for the first topic that a pattern matches.
+_LOOK_AGAIN_SOON = 1.0
 # What RE2 accepts, but with another meaning: a repetition without a minimum is text there.
 _READ_OTHERWISE = ("{,", "[:")
 
@@ -83,13 +85,20 @@ class TopicWatch:
 
     Args:
         found: called with all names when they have changed.
+        is_waiting: look often, as long as a pattern matches no topic.
     """
 
     def __init__(
-        self, cluster: Cluster, topics: Topics, found: Callable[[tuple[str, ...]], None]
+        self,
+        cluster: Cluster,
+        topics: Topics,
+        found: Callable[[tuple[str, ...]], None],
+        *,
+        is_waiting: bool,
     ) -> None:
         self._cluster, self._topics, self._found = cluster, topics, found
         self._interval = min(_LOOK_AGAIN, cluster.options.metadata_max_age)
+        self._is_waiting = is_waiting
         self._names: tuple[str, ...] | None = None
         self._task: asyncio.Task[None] | None = None
         self._timer: asyncio.TimerHandle | None = None
@@ -115,7 +124,10 @@ class TopicWatch:
 
     def _set_timer(self) -> None:
         """Unlike a task, a timer goes on after other code has cancelled all tasks."""
-        self._timer = asyncio.get_running_loop().call_later(self._interval, self._on_timer)
+        delay, names = self._interval, self._names or ()
+        if self._is_waiting and not all(any(map(p.match, names)) for p in self._topics.patterns):
+            delay = min(delay, _LOOK_AGAIN_SOON)
+        self._timer = asyncio.get_running_loop().call_later(delay, self._on_timer)
 
     def _on_timer(self) -> None:
         if self._task is None or self._task.done():

@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterable
 from dataclasses import fields, is_dataclass
 from datetime import date, time
+from enum import Enum
 from typing import Any
 from uuid import UUID
 
@@ -25,6 +26,8 @@ def _for_json(value: object) -> object:
         return value.isoformat()
     if isinstance(value, Decimal | UUID):
         return str(value)
+    if isinstance(value, Enum):
+        return value.value
     raise TypeError(f"JSON cannot represent a {type(value).__name__}")
 
 
@@ -36,8 +39,8 @@ _JSON = json.JSONEncoder(
 def to_json(value: object) -> bytes:
     """Serialize a value as compact JSON in UTF-8.
 
-    A dataclass becomes an object. A date or time becomes text in ISO 8601. A ``UUID`` becomes text,
-    and so does a ``Decimal``, since readers would round a number.
+    A dataclass becomes an object, and an ``Enum`` its value. A date or time becomes text in ISO
+    8601. A ``UUID`` becomes text, and so does a ``Decimal``, since readers would round a number.
 
     Raises:
         TypeError, ValueError: JSON cannot represent the value; that includes infinity and NaN.

@@ -54,7 +54,9 @@ class ClassicMember:
             report=self._on_heartbeat,
         )
         self._watch = (
-            TopicWatch(self._cluster, topics, self._on_topics) if topics.patterns else None
+            TopicWatch(self._cluster, topics, self._on_topics, is_waiting=options.wait_for_topic)
+            if topics.patterns
+            else None
         )
         self._balanced: dict[str, int] = {}
         self._listens = False
