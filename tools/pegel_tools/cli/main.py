@@ -62,6 +62,8 @@ _HINTS = {
     "stop": "`pegel down` stops the `pegel up` of this folder.",
     **dict.fromkeys(("produce -P", "produce -l", "consume -C", "consume -q"), "Leave it out."),
     "consume -J": "Use --json.",
+    "produce -k": "Use --key.",
+    "consume -k": "Use --key to find a key, or --with-keys to print the keys.",
     **dict.fromkeys(
         ("produce -X", "consume -X"),
         "-F reads the settings for the connection from a file, and --help lists the other options.",

@@ -1,15 +1,22 @@
 """``pegel produce`` reads files; ``pegel consume`` finds keys, and writes for people."""
 
+import asyncio
 import csv
 import gzip
 import io
+import os
 import random
+import signal
+import sys
 import time
 
 import pytest
 
+from dev.support.node import running_node
+from pegel import AsyncClient
 from pegel.producer.lines import Columns, PlainLines, WrongLineError
 from pegel.protocol.record_batch.columns import RecordColumns
+from pegel.runtime.parsing.addresses import write_address
 from pegel.types import ConsumerBatch
 from pegel_tools.cli.records.csv_input import (
     CsvRows,
@@ -33,6 +40,9 @@ async def test_an_error_names_its_file_and_a_transaction_leaves_nothing(tmp_path
     async with node_and_commands() as (client, run):
         await client.create_topic("t")
         assert "no file 'c'" in (await run("produce t a.gz c", code=2)).err
+        assert (
+            "comes first: `pegel produce t a.gz b`" in (await run("produce a.gz b t", code=2)).err
+        )
         assert "cut.gz: the file is damaged" in (await run("produce t cut.gz", code=1)).err
         aborted = await run("produce t -K : a.gz b --transaction --print-offsets", code=1)
         assert not aborted.out
@@ -55,7 +65,10 @@ async def test_a_key_is_found_with_the_words_of_other_tools():
         await run("topic produce orders -K :", stdin=b"a:1\nb:2\nab:3\nb:4\nb:5\n")
         assert (await run("consume -t orders --key b -c 2")).out == "2\n4\n"
         assert (await run("consume orders -G billing -o beginning --key b -c 1")).out == "2\n"
-        assert (await run("consume orders -G billing -c 1")).out == "3\n"
+        resumed = await run("consume orders -G billing -o beginning -c 1")
+        assert resumed.out == "3\n"
+        assert "continues at its committed offsets, not at the beginning" in resumed.err
+        assert (await run("consume orders --key ab --key a -e")).out == "1\n3\n"
         nothing = await run("consume orders -o end -e --key b --csv")
         assert nothing.out == "\ufefftopic,partition,offset,timestamp,key,value,headers\r\n"
         assert "no record with the key 'b'" in nothing.err
@@ -78,7 +91,42 @@ async def test_a_mistyped_name_gets_the_near_one():
         assert "did you mean 'billing'?" in (await run("group describe biling", code=1)).err
         assert "did you mean 'billing'?" in (await run("consume orders -g biling -e")).err
         assert "did you mean" not in (await run("consume invoices -e", code=1)).err
+        assert "after the command" in (await run("--brokers a:1 topic list", code=2)).err
         assert "has no host" in (await run("topic list --brokers 3", code=2)).err
+
+
+@pytest.mark.process
+@pytest.mark.skipif(
+    signal.getsignal(signal.SIGHUP) is signal.SIG_IGN, reason="nohup: processes ignore SIGHUP"
+)
+async def test_a_hangup_aborts_the_transaction_of_typed_records():
+    keyboard, terminal = os.openpty()
+    async with running_node() as node:
+        await node.create("t")
+        bootstrap = write_address(*node.node.addresses.client)
+        command = [sys.executable, "-m", "pegel", "produce", "t", "--transaction", "-b", bootstrap]
+        process = await asyncio.create_subprocess_exec(
+            *command, stdin=terminal, stderr=asyncio.subprocess.PIPE
+        )
+        try:
+            async with asyncio.timeout(120), AsyncClient(bootstrap) as client:
+                assert b"Ctrl-D ends the input" in await process.stderr.readline()
+                os.write(keyboard, b"lost\n")
+                async with client.consumer(
+                    "t", offset_reset="earliest", isolation="read_uncommitted"
+                ) as consumer:
+                    await anext(consumer)
+                process.send_signal(signal.SIGHUP)
+                assert await process.wait() == 1
+                await client.send("t", "kept")
+                async with client.consumer(
+                    "t", offset_reset="earliest", isolation="read_committed"
+                ) as consumer:
+                    assert (await anext(consumer)).value == b"kept"
+        finally:
+            os.close(keyboard)
+            os.close(terminal)
+            await process.wait()
 
 
 def _batch(*values):

@@ -23,7 +23,7 @@ from pegel_tools.cli.records.csv_output import csv_heading
 from pegel_tools.cli.records.garbage import collect_less_often
 from pegel_tools.cli.records.last_records import find_last_records
 from pegel_tools.cli.records.piped_records import LOOK_EVERY, PipedRecords
-from pegel_tools.cli.records.printing import DecodedColumns, Style, find_key, format_batch, select
+from pegel_tools.cli.records.printing import DecodedColumns, Style, find_keys, format_batch, select
 from pegel_tools.cli.records.record_format import RecordFormat
 from pegel_tools.cli.shared.near_names import note_near_name
 from pegel_tools.cli.shared.options import (
@@ -106,7 +106,13 @@ def _topics(context: click.Context, argument: click.Parameter, given: tuple[str,
     also=["-G"],
     help="Consume as a member of this group, from its committed offsets.",
 )
-@click.option("--key", metavar="KEY", help="Print only the records with exactly this key.")
+@click.option(
+    "--key",
+    "keys",
+    multiple=True,
+    metavar="KEY",
+    help="Print only the records with exactly this key; may be repeated.",
+)
 @click.option(
     "--from-beginning",
     is_flag=True,
@@ -170,7 +176,7 @@ def consume(
     timeout: float,
     partition: tuple[int, ...],
     group: str | None,
-    key: str | None,
+    keys: tuple[str, ...],
     from_beginning: bool,
     start: int | str | None,
     since: int | None,
@@ -221,7 +227,7 @@ def consume(
     style: Style = layout or (
         "json" if as_json else "csv" if as_csv else "keys" if with_keys else "values"
     )
-    if not from_end and (exit_at_end or (group, key, until) != (None, None, None)):
+    if not from_end and (exit_at_end or keys or (group, until) != (None, None)):
         from_beginning = True
     look_again = None
     if any(map(is_pattern, topics)):
@@ -230,13 +236,15 @@ def consume(
         records=max_records, at_end=exit_at_end, until=until, idle=idle_timeout, timeout=timeout
     )
 
-    if group is not None and key is not None:
+    if group is not None and keys:
         echo(f"pegel: group {group!r} also moves past the records with other keys", err=True)
 
     async def work() -> None:
         async with connect(bootstrap, timeout, metadata_max_age=look_again) as client:
             if group is not None:
                 await note_near_name(client, "group", group)
+                if isinstance(start, str):
+                    await _note_committed_offsets(client, group, topics, start)
             with arguments_checked():
                 consumer = client.consumer(
                     *(() if partition else topics),
@@ -265,15 +273,15 @@ def consume(
                     limits,
                     decoder=decoder,
                     since=since,
-                    key=key,
+                    keys=keys,
                 )
                 await _commit_after(printing, consumer, output)
 
     collect_less_often()
     # Ctrl-C is the normal way to end this command.
     run(work(), interrupt_code=0)
-    if key is not None and not limits.taken:
-        echo(f"pegel: no record with the key {key!r} was found", err=True)
+    if keys and not limits.taken:
+        echo(f"pegel: no record with the key {' or '.join(map(repr, keys))} was found", err=True)
     is_short = idle_timeout is not None and max_records is not None and limits.left > 0
     if is_short and not from_beginning and offset is None and since is None:
         echo("pegel: reading started at the end; --from-beginning prints all records", err=True)
@@ -293,6 +301,25 @@ def _check_start(
         )
     if since is not None and until is not None and until <= since:
         raise click.UsageError("--until must be later than --since")
+
+
+async def _note_committed_offsets(
+    client: AsyncClient, group: str, topics: Sequence[str], start: str
+) -> None:
+    """Users of kcat expect ``-o beginning`` and ``-o end`` to override a group's offsets."""
+    from pegel.consumer.topics import parse_topics
+    from pegel.errors import PegelError
+
+    with suppress(PegelError, ValueError):  # the consumer reports these errors
+        chosen = parse_topics(topics)
+        committed = await client.admin.group_offsets(group)
+        if any(tp.topic in chosen.names or chosen.match(tp.topic) for tp in committed):
+            target = "--to-earliest" if start == "beginning" else "--to-latest"
+            echo(
+                f"pegel: group {group!r} continues at its committed offsets, not at the {start}; "
+                f"`pegel groups reset-offsets {shlex.quote(group)} {target}` changes them",
+                err=True,
+            )
 
 
 async def _seek(consumer: Consumer, offset: int | None, timestamp: int | None) -> None:
@@ -458,7 +485,7 @@ async def _print(
     limits: Limits,
     decoder: Decoder | None,
     since: int | None,
-    key: str | None,
+    keys: Sequence[str],
 ) -> bool:
     """Print records; return whether there were as many as --max-records asks for."""
     begun: set[TopicPartition] = set()
@@ -485,13 +512,13 @@ async def _print(
         said = None
         if decoder is not None:
             # Only a search for a key looks at more records than are left to print.
-            batch_part = batch if key is not None else batch.part(0, limits.left)
+            batch_part = batch if keys else batch.part(0, limits.left)
             try:
                 said = DecodedColumns(*await decoder(batch_part, len(batch_part)))
             except asyncio.CancelledError:
                 consumer.seek(tp, batch.offsets[0])
                 raise
-        found = None if key is None else find_key(batch, key, said)
+        found = find_keys(batch, keys, said) if keys else None
         count = limits.take(consumer, tp, batch, found)
         shown = batch.part(0, count) if count < len(batch) else batch
         if found is not None:

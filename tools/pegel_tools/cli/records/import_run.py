@@ -205,7 +205,7 @@ class ImportRun:
         echo(f"pegel: {note}", err=True)
 
     def _hide_progress(self) -> None:
-        if self._shown:
+        if self._shown and sys.stderr.isatty():  # A terminal that was closed is none any more.
             show_progress("")
 
     def report(self, as_json: bool) -> None:

@@ -1,4 +1,4 @@
-"""Turns records into what ``pegel consume`` prints, and selects those with a key."""
+"""Turns records into what ``pegel consume`` prints, and selects those with certain keys."""
 
 from __future__ import annotations
 
@@ -65,18 +65,19 @@ def _instead(column: Sequence[bytes | None], said: Sequence[str | None]) -> list
     ]
 
 
-def find_key(batch: ConsumerBatch, key: str, said: DecodedColumns | None) -> list[int]:
-    """Return the indexes of the records with this key, as bytes or as decoded with a schema."""
-    wanted = os.fsencode(key)
+def find_keys(batch: ConsumerBatch, keys: Sequence[str], said: DecodedColumns | None) -> list[int]:
+    """Return the indexes of the records with these keys, as bytes or decoded with a schema."""
+    wanted = set(map(os.fsencode, keys))
     if said is None:
-        return [index for index, data in enumerate(batch.keys) if data == wanted]
-    meanings = [key]
-    with suppress(ValueError, RecursionError):
-        meanings.append(json.loads(key))
+        return [index for index, data in enumerate(batch.keys) if data in wanted]
+    meanings = list(keys)
+    for key in keys:
+        with suppress(ValueError, RecursionError):
+            meanings.append(json.loads(key))
     return [
         index
         for index, (data, text) in enumerate(zip(batch.keys, said.keys, strict=True))
-        if data == wanted or (text is not None and json.loads(text) in meanings)
+        if data in wanted or (text is not None and json.loads(text) in meanings)
     ]
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 import sys
 from collections.abc import Callable
 from functools import partial
@@ -100,11 +101,16 @@ def _files(context: click.Context, _argument: click.Parameter, rest: tuple[str, 
     return (*context.meta.get(_FIRST_FILE, ()), *rest)
 
 
-def _check_files(files: tuple[str, ...]) -> None:
+def _check_files(topic: str, files: tuple[str, ...]) -> None:
     """Check all files first, so that a mistyped name does not end an import half-way."""
     for name in files:
         if name == STANDARD_INPUT:
             continue
+        if not os.path.exists(name) and name == files[-1] and os.path.isfile(topic):
+            meant = shlex.join([name, topic, *files[:-1]])
+            raise click.UsageError(
+                f"there is no file {name!r}; the topic comes first: `pegel produce {meant}`"
+            )
         if not os.path.exists(name):
             raise click.UsageError(
                 f"there is no file {name!r}: records come from files or from standard input, as "
@@ -254,7 +260,7 @@ def produce(
     pegel consume orders --exit-at-end --json |
         pegel produce copy --json-lines
     """
-    _check_files(files)
+    _check_files(topic, files)
     if transaction and acks != "all":
         raise click.UsageError("a transaction needs --acks all: leave out --acks")
     if one_record and from_line > 1:
@@ -335,6 +341,8 @@ def produce(
             )
         imports.report(as_json)
 
+    if not files and sys.stdin.isatty():
+        echo(f"pegel: type the records for topic {topic!r}; Ctrl-D ends the input", err=True)
     collect_less_often()
     run(work())
 

@@ -90,6 +90,8 @@ class Group(click.Group):
         """Where to put an option that belongs to a command among ``words``, or ""."""
         for index in range(1, len(words)):
             path, parameter = self._find_option(option, ctx, words[index:])
+            if parameter is None and option == "--brokers":  # rpk takes it before the command
+                path, parameter = self._find_option("--bootstrap", ctx, words[index:])
             # In `--group work`, `work` is the option's value, although a command has that name.
             if parameter is not None and (parameter.is_flag or words[index - 1] != option):
                 return f"Put {option} after the command: `{ctx.command_path} {path} {option} …`."

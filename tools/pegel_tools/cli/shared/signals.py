@@ -25,7 +25,7 @@ def ending_signals() -> list[signal.Signals]:
 
 
 async def interrupted_by_sigterm(work: Awaitable[T]) -> T:
-    """Treat SIGTERM as ``asyncio.run`` treats Ctrl-C.
+    """Treat SIGTERM, and the SIGHUP of a closed terminal, as ``asyncio.run`` treats Ctrl-C.
 
     The first signal cancels ``work``, and a later one does not wait for its clean-up.
 
@@ -39,18 +39,19 @@ async def interrupted_by_sigterm(work: Awaitable[T]) -> T:
     process = os.getpid()
     first_at: float | None = None
 
-    def on_signal(*_: object) -> None:
+    def on_signal(number: int, _frame: object) -> None:
         nonlocal first_at
         if os.getpid() != process:  # a forked child has no such task
-            signal.signal(signal.SIGTERM, signal.SIG_DFL)
-            signal.raise_signal(signal.SIGTERM)
+            signal.signal(number, signal.SIG_DFL)
+            signal.raise_signal(number)
         elif first_at is None:
             first_at = time.monotonic()
             task.get_loop().call_soon_threadsafe(task.cancel)
         elif time.monotonic() - first_at > _SAME_SIGNAL:
             raise KeyboardInterrupt
 
-    previous = signal.signal(signal.SIGTERM, on_signal)
+    numbers = [number for number in ending_signals() if number != signal.SIGINT]
+    previous = {number: signal.signal(number, on_signal) for number in numbers}
     try:
         return await work
     except asyncio.CancelledError:
@@ -58,5 +59,6 @@ async def interrupted_by_sigterm(work: Awaitable[T]) -> T:
             raise
         raise KeyboardInterrupt from None
     finally:
-        if first_at is None and signal.getsignal(signal.SIGTERM) is on_signal:
-            signal.signal(signal.SIGTERM, previous)
+        for number, handler in previous.items():
+            if first_at is None and signal.getsignal(number) is on_signal:
+                signal.signal(number, handler)

@@ -72,6 +72,10 @@ _HINTS = {
         ("purge", "truncate", "clear", "empty"),
         "To delete all records and keep the topic, run `pegel topics trim NAME --all --execute`.",
     ),
+    "add-partitions": "Run `pegel topics grow NAME --partitions TOTAL`.",
+    "alter-config": "Run `pegel topics alter NAME --set KEY=VALUE`.",
+    "trim-prefix": "`pegel topics trim` deletes the oldest records.",
+    "apply -f": "Give the file without an option.",
     "import": "`pegel topics apply FILE` creates the topics of `pegel topics export`.",
     **dict.fromkeys(
         ("count", "size", "offsets"),
