@@ -95,7 +95,7 @@ async def test_mistaken_settings_and_groups_change_nothing():
         await client.admin.alter_group_offsets("billing", {("t", 0): 0})
         for line, code, advice in [
             ("cluster configs --set retention.ms=-1", 1, "set log.retention.ms"),
-            ("topics configs t --set retention.ms=86400000.0", 2, "retention.ms=86400000\n"),
+            ("topics configs t --set retention.ms=86400.0", 2, "write retention.ms=86400000;"),
             ("topics configs t --set retention.ms=-1 --set retention.ms=9999999", 2, "twice"),
             ("groups reset-offsets biling --topic t --to-earliest --execute", 1, "'billing'?"),
         ]:
