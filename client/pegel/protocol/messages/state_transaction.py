@@ -57,6 +57,8 @@ class StateTransactionRequest(Message):
 
     ``min_revision``: for a restore. A change gets at least this revision, and later ones continue
     from there. It needs Alter on the cluster; releases up to 0.8.0 ignore it.
+
+    ``count_hidden``: for a backup, in a request that only reads. It needs Describe on the cluster.
     """
 
     request_id: bytes = bytes_("0+")
@@ -65,6 +67,7 @@ class StateTransactionRequest(Message):
     failure: list[StateOperation] = array(StateOperation, "0+")
     everywhere: bool = boolean("0+")
     min_revision: int = int64("0+", tag=0)
+    count_hidden: bool = boolean("0+", tag=1)
 
 
 class StateEntryData(Struct):
@@ -86,7 +89,10 @@ class StateResult(Struct):
 
 
 class StateTransactionResponse(Message):
-    """``revision``: that of the change, or the current one. ``results``: one for each operation."""
+    """``revision``: that of the change, or the current one. ``results``: one for each operation.
+
+    ``hidden``: if the request asks, how many values without a session the client may not see.
+    """
 
     throttle_time_ms: int = int32("0+")
     error_code: int = int16("0+")
@@ -94,3 +100,4 @@ class StateTransactionResponse(Message):
     succeeded: bool = boolean("0+")
     revision: int = int64("0+")
     results: list[StateResult] = array(StateResult, "0+")
+    hidden: int = int32("0+", tag=0)

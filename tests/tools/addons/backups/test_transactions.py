@@ -228,6 +228,27 @@ async def test_an_open_transaction_matters_only_if_records_wait_behind_it(tmp_pa
         await slow.abort_transaction()
 
 
+@pytest.mark.parametrize("commits", [True, False])
+async def test_a_backup_waits_for_a_long_transaction(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, commits: bool
+) -> None:
+    monkeypatch.setattr("pegel_tools.addons.backups.readable._LOOK_SECONDS", 0)
+    async with new_cluster() as client, client.producer(transactional_id="slow") as slow:
+        await client.create_topic("t", partitions=1)
+        await client.send("t", b"before")
+        await slow.begin_transaction()
+        await slow.send("t", b"open")
+        await client.send("t", b"behind")
+        waits = asyncio.Queue()
+        backup = asyncio.create_task(back_up(client, tmp_path, on_wait=waits.put_nowait))
+        assert await waits.get() == [("t", 0)]
+        assert list(tmp_path.glob("data/*.batches")), "what can be read is copied first"
+        await (slow.commit_transaction() if commits else slow.abort_transaction())
+        assert (await backup).moment.is_complete
+    found = await restored(DirectoryStore(str(tmp_path)))
+    assert [record.value for record in found["t-0"][2:]] == [b"before", b"behind"]
+
+
 async def test_a_later_timestamp_in_one_topic_does_not_split_a_transaction(tmp_path: Path) -> None:
     async with new_cluster() as client, client.producer(transactional_id="bank") as bank:
         for topic in "debits", "credits":

@@ -60,18 +60,24 @@ async def test_a_backup_of_named_topics(tmp_path: Path) -> None:
             await back_up(client, tmp_path, only=["other"])
 
 
-async def test_tokens_continue_above_those_that_followed_the_backup(tmp_path: Path) -> None:
+@pytest.mark.parametrize("only", [(), ("orders",)])
+async def test_tokens_continue_above_those_that_followed_the_backup(tmp_path: Path, only) -> None:
     async def token(client: pegel.AsyncClient) -> int:
         async with client.lock("ledger") as lock:
             return lock.token
 
     async with new_cluster() as client:
         await token(client)
+        await client.create_topic("orders", partitions=1)
         moment = (await back_up(client, tmp_path)).moment
         last = [await token(client) for _ in range(10)][-1]
         assert 0 < moment.revision < last <= await revision_of(client, TIMEOUT)
+        await restore(client, DirectoryStore(str(tmp_path)), timeout=TIMEOUT, only=["orders"])
+        assert await token(client) < last + 10, (
+            "a topic that returns to its cluster changes nothing"
+        )
     async with new_cluster() as client:
-        await restore(client, DirectoryStore(str(tmp_path)), timeout=TIMEOUT)
+        await restore(client, DirectoryStore(str(tmp_path)), timeout=TIMEOUT, only=only)
         assert last + 10**9 < await token(client) < 2**53
         assert await values_of(client, TIMEOUT) == ()
 
@@ -92,6 +98,14 @@ def test_backups_and_the_mirror_notice_hidden_topics(tmp_path: Path) -> None:
             await admin.admin.alter_group_offsets("g", {("orders", 0): 0})
             await admin.admin.allow("backup", "describe", group="*")
             assert (await back_up(client, tmp_path)).hidden == []
+            async with admin.lock("ledger"):  # locks and the time of a backup are never saved
+                await back_up(admin, tmp_path)
+                assert (await back_up(client, tmp_path)).hidden_values == 0
+            await admin.state.put("rates", b"1")
+            assert (await back_up(client, tmp_path)).hidden_values == 1
+            await admin.admin.allow("backup", "describe", transaction="*")
+            done = await back_up(client, tmp_path)
+            assert (done.hidden_values, len(done.moment.shared_state)) == (0, 1)
             await admin.create_topic("payments", partitions=1)
             assert (await back_up(client, tmp_path)).hidden == ["payments"]
             assert (await back_up(client, tmp_path, only=["orders"])).hidden == []

@@ -31,10 +31,14 @@ _DELTA_MAX = 2**31 - 1
 
 
 class Seen(NamedTuple):
-    """Batches that readers see; ``next_offset`` is where to continue."""
+    """Batches that readers see; ``next_offset`` is where to continue.
+
+    ``has_gaps``: the log no longer has a record for each of these offsets.
+    """
 
     buffers: list[memoryview]
     next_offset: int
+    has_gaps: bool = False
 
 
 def seen_by_readers(
@@ -47,13 +51,16 @@ def seen_by_readers(
     view, transactions = memoryview(records), AbortedTransactions(aborted)
     found: list[memoryview] = []
     first = last = 0  # of the bytes that are kept, up to the next batch that is not
+    has_gaps = False
     for at, header in iter_batches(records):
+        has_gaps |= position < min(header.base_offset, end)
         if header.base_offset >= end:
             position = end
             break
         if header.next_offset <= position:
             continue
         position = header.next_offset
+        has_gaps |= header.record_count <= header.last_offset_delta
         if header.is_control:
             transactions.on_control(records, at, header)
         elif transactions.cover(header):
@@ -65,7 +72,7 @@ def seen_by_readers(
     found.append(view[first:last])
     if sum(map(len, found)) < len(records):  # a view would keep what was left out in memory
         found = [memoryview(b"".join(found))]
-    return Seen([part for part in found if len(part)], position)
+    return Seen([part for part in found if len(part)], position, has_gaps)
 
 
 def split(stored: Buffer) -> Iterator[Batch]:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, TypeVar
 import click
 
 from pegel.runtime.plurals import counted
+from pegel.types import TopicPartition
 from pegel_tools.addons.backups.salvage_report import report_salvaged
 from pegel_tools.cli.cluster.move_progress import pace_text
 from pegel_tools.cli.shared.group import Group
@@ -47,8 +48,9 @@ _UNFINISHED = (
     "the restore is unfinished, and its topics may reject producers: the same command continues it"
 )
 _LOW_TOKENS = (
-    "fencing tokens may be lower than before the backup, because a node runs an earlier release: "
-    "upgrade all nodes, and repeat the restore before programs use locks"
+    "fencing tokens may be lower than before the backup, because a node runs an earlier release "
+    "or this user is no administrator: change that, and repeat the restore before programs use "
+    "locks"
 )
 _NOT_NOTED = (
     "the damage could not be recorded for the next backup: run `pegel backup verify` as a user who "
@@ -115,7 +117,7 @@ def create(
     Each run checks a share of the earlier files, and copies topics again whose files are missing
     or damaged. The command saves what it can, names what is missing, and exits with 1 if partitions
     or groups are unavailable, a batch in the cluster is damaged, or transactions may be split. The
-    same applies if the user may not see all topics, and has not named any with --topic.
+    same applies if the user may not see all topics and shared values, and has not given --topic.
 
     \b
     pegel backup create /backup/pegel
@@ -131,6 +133,13 @@ def create(
         from pegel_tools.addons.backups.create import create
         from pegel_tools.addons.backups.plan import some
 
+        announced: set[TopicPartition] = set()
+
+        def on_wait(partitions: list[TopicPartition]) -> None:
+            if new := [str(tp) for tp in partitions if tp not in announced]:
+                announced.update(partitions)
+                echo(f"waiting for an open transaction in {some(new)} to end", err=True)
+
         async with connect(bootstrap, timeout) as client:
             done = await create(
                 client,
@@ -141,6 +150,7 @@ def create(
                 limit=limit,
                 on_progress=_shown(as_json),
                 on_check=_shown(as_json, "of earlier backups checked"),
+                on_wait=on_wait,
             )
         _report_created(done, as_json=as_json)
         if done.hidden:
@@ -148,8 +158,19 @@ def create(
                 f"this backup lacks {some(done.hidden)}, which this user is not authorized to see: "
                 "let it read all topics, or name the ones to back up with --topic"
             )
+        if done.hidden_values:
+            fail(
+                f"this backup lacks {counted(done.hidden_values, 'shared value')} that this user "
+                "is not authorized to see: run `pegel rights allow USER describe --transaction '*'`"
+            )
+        if done.overtaken and not done.unavailable:
+            fail(
+                f"this backup can be restored, but may lack keys of {some(done.overtaken)}: "
+                "compaction replaced records faster than they were copied. Back up with a higher "
+                "--limit, or set min.compaction.lag.ms=60000 for the topic"
+            )
         if done.moment.may_be_split and not (done.unavailable or done.groups_unavailable):
-            why = done.why_split or "a transaction stayed open; back up again when it has ended"
+            why = done.why_split or "a transaction did not end; `pegel transactions` shows it"
             fail(f"this backup can be restored, but may have parts of transactions: {why}")
         if not done.moment.is_complete:
             fail(
@@ -162,7 +183,6 @@ def create(
 
 
 def _report_created(done: Created, *, as_json: bool) -> None:
-    from pegel.types import TopicPartition
     from pegel_tools.addons.backups.format import time_text
 
     if done.not_noted:
@@ -182,6 +202,8 @@ def _report_created(done: Created, *, as_json: bool) -> None:
                     {"topic": tp.topic, "partition": tp.partition} for tp in done.held_back
                 ],
                 "hidden": done.hidden,
+                "hidden_values": done.hidden_values,
+                "may_lack_keys": done.overtaken,
                 "transactions_may_be_split": done.moment.may_be_split,
                 "unavailable": [
                     {"topic": tp.topic, "partition": tp.partition, "reason": why}
@@ -340,7 +362,7 @@ def verify(place: str, as_json: bool) -> None:
     if found.is_last_incomplete:
         echo(
             "the last backup is incomplete: it could not read a part of the cluster, or may have "
-            "parts of transactions",
+            "parts of transactions or lack compacted keys",
             err=True,
         )
     if as_json:
@@ -464,8 +486,10 @@ def restore(
                     echo(_UNFINISHED, err=True)
                     raise
                 report_restored(done, checked.plan, as_json=as_json)
-                if done.has_low_tokens:
+                if done.has_low_tokens and not topics:
                     fail(_LOW_TOKENS)
+                if done.has_low_tokens:  # single topics can be restored with fewer rights
+                    echo(_LOW_TOKENS, err=True)
         if checked.damaged:
             fail(damage_text(checked.damaged))
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from pegel.client import AsyncClient
 from pegel.types import TopicPartition
@@ -38,7 +38,7 @@ class Copying:
         began_ms: int,
     ) -> None:
         self._topics, self._earlier = topics, earlier
-        self._extents, self._now_ms = extents, began_ms
+        self._extents, self._now_ms = dict(extents), began_ms
         self.ids = {t.description.name: str(t.description.topic_id) for t in topics}
         # A new copy needs a later time than the one before it, even if the clock was set back.
         self._began = dict.fromkeys(self.ids, began_ms) | {
@@ -59,14 +59,23 @@ class Copying:
         self.carried: dict[TopicPartition, Copy] = {}
         self.gone: set[str] = set()  # deleted meanwhile
 
-    async def continue_earlier(self, client: AsyncClient) -> None:
-        """Continue the copies that are intact, and whose last batches the cluster still has."""
-        continued = {}
+    async def continue_earlier(
+        self, client: AsyncClient, just_read: Collection[tuple[str, str, int]] = ()
+    ) -> None:
+        """Continue the copies that are intact, and whose last batches the cluster still has.
+
+        ``just_read``: the copies, as from ``topic``, that this run has brought up to date. They go
+        on even if compaction has changed their last batches, as they would in the middle of a read.
+        """
+        continued, fresh = {}, set()
         for topic in self._topics:
             if (copy := self._earlier.copies.get(name := topic.description.name)) is None:
                 continue
             present = topic.present(self._extents)
             available = copy.without({tp.partition for tp in self._unavailable(topic)})
+            if (name, copy.topic_id, copy.began) in just_read:
+                fresh.add(name)
+                available.complete_ms, available.behind = self._now_ms, {}
             if why := why_again(available, present, self._now_ms) or self._why_lacking(topic, copy):
                 self.again[name] = why
             else:
@@ -77,7 +86,7 @@ class Copying:
                 self.again[tp.topic] = (
                     "it was truncated, and its records differ from those in the backup"
                 )
-            elif proof is Proof.UNKNOWN:
+            elif proof is Proof.UNKNOWN and tp.topic not in fresh:
                 # It may have been cut back too. A log is usually compacted when half of it is new,
                 # so this costs little more than reading on.
                 why = "the last batch that was backed up has been compacted, or is damaged"
@@ -147,11 +156,22 @@ class Copying:
                 self.missed[tp] = extent.start - backed_up
 
     def wanted(self) -> dict[TopicPartition, tuple[int, int]]:
+        """The offsets that are still to be read."""
         return {
             tp: (self._from[tp], extent.end)
             for tp, extent in self._extents.items()
-            if self._from[tp] < extent.end
+            if self._from[tp] < extent.end and tp.topic not in self.gone
         }
+
+    def on_read(self, tp: TopicPartition, next_offset: int) -> None:
+        self._from[tp] = next_offset
+
+    def end_early(self) -> dict[TopicPartition, int]:
+        """Give up what is still to be read, and return where those partitions end instead."""
+        ends = {tp: start for tp, (start, _) in self.wanted().items()}
+        for tp, end in ends.items():
+            self._extents[tp] = Extent(min(self._extents[tp].start, end), end)
+        return ends
 
     def compacted(self) -> set[str]:
         return {

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 
 from pegel.client import AsyncClient
@@ -21,8 +21,19 @@ from pegel_tools.addons.backups.format import BackupError, Moment, TopicBackup, 
 from pegel_tools.addons.backups.instant import Instant, InstantFinder
 from pegel_tools.addons.backups.inventory import Inventory
 from pegel_tools.addons.backups.plan import some
+from pegel_tools.addons.backups.readable import (
+    TRANSACTION_WAIT,
+    ends_of,
+    readable_ends,
+    wait_for_transactions,
+)
 from pegel_tools.addons.backups.rechecking import next_share
-from pegel_tools.addons.backups.shared_state import note_backup, revision_of, values_of
+from pegel_tools.addons.backups.shared_state import (
+    count_hidden_values,
+    note_backup,
+    revision_of,
+    values_of,
+)
 from pegel_tools.addons.backups.snapshot import OffsetsOfGroups, TopicNow
 from pegel_tools.addons.backups.stores import Store
 from pegel_tools.addons.backups.unavailable import carry_over, find_unavailable, with_earlier_groups
@@ -32,8 +43,8 @@ from pegel_tools.copying.group_settings import settings_of_groups
 from pegel_tools.copying.pace import Pace, Progress
 from pegel_tools.copying.proof import Doubts, Mark, Proof
 
-# How long to wait for open transactions: as long as they last by default.
-TRANSACTION_WAIT = 60.0
+# How often a backup moves its end forward because of compaction. Each round has less to copy.
+_ROUNDS_MAX = 20
 
 
 @dataclass(slots=True)
@@ -45,7 +56,8 @@ class Created:
     metric, does not know of this backup. ``hidden``: topics that this backup lacks because the user
     may not see them. ``unavailable``: partitions that could not be read, and why;
     ``groups_unavailable``: why not all groups could. Both are as in the last backup. ``why_split``:
-    why the backup may have parts of transactions.
+    why the backup may have parts of transactions. ``overtaken``: compacted topics that may lack
+    keys. ``hidden_values``: how many shared values the user may not see.
     """
 
     moment: Moment
@@ -58,6 +70,8 @@ class Created:
     unavailable: dict[TopicPartition, str] = field(default_factory=dict)
     groups_unavailable: str = ""
     why_split: str = ""
+    overtaken: list[str] = field(default_factory=list)
+    hidden_values: int = 0
 
 
 async def create(
@@ -70,6 +84,7 @@ async def create(
     limit: float | None = None,
     on_progress: Callable[[Progress], None] = lambda _: None,
     on_check: Callable[[Progress], None] = lambda _: None,
+    on_wait: Callable[[list[TopicPartition]], None] = lambda _: None,
     transaction_wait: float = TRANSACTION_WAIT,
     file_bytes: int = FILE_BYTES,
 ) -> Created:
@@ -86,7 +101,8 @@ async def create(
         only: these topics, and the offsets of groups in them.
         limit: bytes per second.
         on_check: the progress of checking the files of earlier backups.
-        transaction_wait: seconds to wait for the end of open transactions.
+        on_wait: gets the partitions in which records wait behind an open transaction.
+        transaction_wait: seconds to wait for the end of such transactions, unless they hang.
 
     Raises:
         BackupError: the backup is damaged, belongs to another cluster, or has other topics; or
@@ -104,11 +120,12 @@ async def create(
         pace=Pace(limit),
         on_progress=on_progress,
         on_check=on_check,
+        on_wait=on_wait,
         transaction_wait=transaction_wait,
         file_bytes=file_bytes,
     )
     done = await backup.make()
-    if with_topics and done.moment.is_complete and not done.hidden:
+    if with_topics and done.moment.is_complete and not (done.hidden or done.hidden_values):
         try:
             await note_backup(client, done.moment.began_ms, timeout)
         except PegelError as error:  # the backup is good all the same
@@ -129,6 +146,7 @@ class _Backup:
     pace: Pace
     on_progress: Callable[[Progress], None]
     on_check: Callable[[Progress], None]
+    on_wait: Callable[[list[TopicPartition]], None]
     transaction_wait: float
     file_bytes: int
     unavailable: dict[TopicPartition, str] = field(default_factory=dict)
@@ -137,12 +155,16 @@ class _Backup:
     progress: Progress = field(default_factory=Progress)
     failures: dict[TopicPartition, PegelError] = field(default_factory=dict)
     last_checked: int | None = None
+    just_read: set[tuple[str, str, int]] = field(default_factory=set)
+    rounds: int = 1
 
     async def make(self) -> Created:
         """If partitions fail, continue without them, as after an interruption."""
         while True:
             try:
-                return await self._attempt()
+                if done := await self._attempt():
+                    return done
+                self.rounds += 1
             except PegelError as error:
                 if not error.retriable:
                     raise
@@ -177,7 +199,7 @@ class _Backup:
                 raise BackupError(
                     "this backup has topics: use another location for a backup without topics"
                 )
-            return Instant([], {}, OffsetsOfGroups({}, {}), {}, [])
+            return Instant([], {}, OffsetsOfGroups({}, {}), {})
         if only:
             await _require_named(client, only, last_topics, timeout)
 
@@ -190,7 +212,6 @@ class _Backup:
             list_topics,
             names=only,
             timeout=timeout,
-            transaction_wait=self.transaction_wait,
             unavailable=self.unavailable,
             failures=self.failures,
         ).find()
@@ -208,7 +229,8 @@ class _Backup:
                 raise
             return hidden
 
-    async def _attempt(self) -> Created:
+    async def _attempt(self) -> Created | None:
+        """None: the backup needs a later end, because compaction may have overtaken it."""
         client, timeout, clock = self.client, self.timeout, self.client._cluster.clock
         earlier = await self._find_earlier()
         last = earlier.last
@@ -224,22 +246,30 @@ class _Backup:
         users = await snapshot.users_of(client, timeout)
         values = await values_of(client, timeout)
         revision = await revision_of(client, timeout)
+        hidden_values = 0 if self.only else await count_hidden_values(client, timeout)
         group_settings = await settings_of_groups(client, timeout)
 
         made = Copying(topics, extents, earlier, began_ms)
-        await made.continue_earlier(client)
+        await made.continue_earlier(client, self.just_read)
         self.again, self.missed = made.again | self.again, made.missed | self.missed
         hidden = await self._find_hidden(last_topics - made.ids.keys())
         if groups.why_incomplete and last is not None:
             groups = with_earlier_groups(groups, last, made.ids)
         writer = DataWriter(self.store, earlier.next_file, self.file_bytes)
-        await self._copy(made, writer)
+        overtaken = await self._copy(made, writer)
+        if overtaken and self._may_go_on():
+            self.just_read = {made.topic(name) for name in made.ids}
+            return None
+        held_back = made.end_early()
         await carry_over(made, earlier.inventory, writer)
         described = made.described()
         await asyncio.to_thread(_require_files, earlier, writer.last_file, described)
         behind = {tp: ms for tp, ms in made.behind.items() if tp.topic not in made.gone}
         left_out = [
-            (*tp, *one) for tp, found in instant.left_out.items() for one in sorted(found.items())
+            (*tp, producer_id, first)
+            for tp, found in instant.left_out.items()
+            for producer_id, first in sorted(found.items())
+            if tp not in held_back or first < held_back[tp]
         ]
         if last is not None:  # an unavailable partition keeps the records of the last backup
             left_out += [one for one in last.left_out if TopicPartition(*one[:2]) in behind]
@@ -261,7 +291,8 @@ class _Backup:
             has_stale_groups=bool(groups.why_incomplete),
             is_checked=True,
             left_out=tuple(left_out),
-            may_be_split=bool(instant.why_split or instant.held_back),
+            may_be_split=bool(instant.why_split or held_back),
+            may_lack_keys=bool(overtaken),
             revision=revision,
             last_checked=self.last_checked or 0,
         )
@@ -271,17 +302,66 @@ class _Backup:
             self.progress.bytes_done,
             self.again,
             self.missed,
-            instant.held_back,
+            list(held_back),
             hidden=sorted(hidden),
             unavailable={tp: self.unavailable[tp] for tp in behind},
             groups_unavailable=groups.why_incomplete,
             why_split=instant.why_split,
+            overtaken=sorted(overtaken),
+            hidden_values=hidden_values,
         )
 
-    async def _copy(self, made: Copying, writer: DataWriter) -> None:
-        cluster, progress = self.client._cluster, self.progress
-        doubts = Doubts(self.client)
+    def _may_go_on(self) -> bool:
+        # With unavailable partitions, the backup is incomplete anyway.
+        return self.rounds < _ROUNDS_MAX and not self.unavailable
+
+    async def _copy(self, made: Copying, writer: DataWriter) -> set[str]:
+        """Copy what is wanted, and return the topics in which compaction may have overtaken that.
+
+        A record from after the backup's end can replace one that is not copied yet. That takes a
+        gap in the copied offsets, and a log that has grown. The next round then copies the later
+        records too. Records behind an open transaction are copied when that transaction has ended.
+        """
+        client, timeout, progress = self.client, self.timeout, self.progress
+        left = sum(end - start for start, end in made.wanted().values())
+        progress.offsets_total = progress.offsets_done + left
+        doubts = Doubts(client)
         doubts.arisen(made.marks)  # they have just been proved
+        overtaken: set[str] = set()
+        deadline = None
+        while wanted := made.wanted():
+            ends = {tp: end for tp, (_, end) in wanted.items()}
+            ends = await readable_ends(client, ends, made.ids, timeout)
+            made.gone |= {tp.topic for tp in wanted.keys() - ends.keys()}
+            readable = {tp: (wanted[tp][0], end) for tp, end in ends.items() if wanted[tp][0] < end}
+            with_gaps = await self._read(made, writer, readable, doubts)
+            grown = await ends_of(client, with_gaps, made.ids, timeout)
+            overtaken |= {tp.topic for tp, end in grown.items() if end > wanted[tp][1]}
+            if overtaken and self._may_go_on():
+                break
+            deadline = deadline or client._cluster.clock.monotonic() + self.transaction_wait
+            positions = {tp: start for tp, (start, _) in made.wanted().items()}
+            if positions and not await wait_for_transactions(
+                client,
+                positions,
+                made.ids,
+                timeout=timeout,
+                deadline=deadline,
+                on_wait=self.on_wait,
+            ):
+                break
+        return overtaken - made.gone
+
+    async def _read(
+        self,
+        made: Copying,
+        writer: DataWriter,
+        wanted: Mapping[TopicPartition, tuple[int, int]],
+        doubts: Doubts,
+    ) -> set[TopicPartition]:
+        """Copy these offsets, and return the compacted partitions that lacked some of them."""
+        compacted, with_gaps = made.compacted(), set()
+        cluster, progress = self.client._cluster, self.progress
 
         async def take(tp: TopicPartition, start: int, seen: Seen) -> None:
             if doubts.arisen([tp]) and tp in made.marks:
@@ -292,35 +372,29 @@ class _Backup:
                 made.marks[tp] = Mark.of(deque(split(seen.buffers[-1]), maxlen=1)[0].header)
             topic, size = made.topic(tp.topic), sum(map(len, seen.buffers))
             await writer.add(topic, tp.partition, start, seen.next_offset, seen.buffers)
+            made.on_read(tp, seen.next_offset)
+            if seen.has_gaps and tp.topic in compacted:
+                with_gaps.add(tp)
             progress.offsets_done += seen.next_offset - start
             progress.bytes_done += size
             self.on_progress(progress)
             if pause := self.pace.pause(cluster.clock.monotonic(), size):
                 await asyncio.sleep(pause)
 
-        wanted, compacted = made.wanted(), made.compacted()
-        left = sum(end - start for start, end in wanted.values())
-        progress.offsets_total = progress.offsets_done + left
         try:
-            # Compacted topics come first: the longer they wait, the more likely a record from after
-            # the backup's end replaces one that is still to be copied.
-            for is_compacted in True, False:
-                made.gone |= await read_partitions(
-                    cluster,
-                    {
-                        tp: one
-                        for tp, one in wanted.items()
-                        if (tp.topic in compacted) is is_compacted
-                    },
-                    made.ids,
-                    seen_by_readers,
-                    take,
-                    timeout=self.timeout,
-                    checked=True,
-                    failures=self.failures,
-                )
+            made.gone |= await read_partitions(
+                cluster,
+                wanted,
+                made.ids,
+                seen_by_readers,
+                take,
+                timeout=self.timeout,
+                checked=True,
+                failures=self.failures,
+            )
         finally:
             await writer.flush()  # the next backup continues from there
+        return with_gaps
 
 
 async def _require_named(

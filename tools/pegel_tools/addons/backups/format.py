@@ -43,6 +43,7 @@ _ADDITIONS = (
     "is_checked",
     "left_out",
     "may_be_split",
+    "may_lack_keys",
     "revision",
     "last_checked",
 )
@@ -205,6 +206,7 @@ class Moment:
     ``left_out`` has the topic, partition, producer id and first offset of each transaction that was
     open. Its batches are stored if it was committed later, but only later moments include them.
     ``may_be_split``: transactions may be included in part. ``revision``: that of shared state.
+    ``may_lack_keys``: compaction may have replaced records with later ones before they were copied.
     """
 
     cluster_id: str
@@ -225,12 +227,13 @@ class Moment:
     is_checked: bool = False
     left_out: tuple[tuple[str, int, int, int], ...] = ()
     may_be_split: bool = False
+    may_lack_keys: bool = False
     revision: int = 0
     last_checked: int = 0
 
     @property
     def is_complete(self) -> bool:
-        return not (self.behind or self.has_stale_groups or self.may_be_split)
+        return not (self.behind or self.has_stale_groups or self.may_be_split or self.may_lack_keys)
 
     @property
     def path(self) -> str:

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from pegel.admin.listings import ask_live_brokers
 from pegel.batches import Batch
 from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
+from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.stored_batches import deleted_topics, read_partitions
 from pegel.errors import PegelError, TopicNotFoundError, UnsupportedVersionError
 from pegel.protocol.messages.fetch import AbortedTransaction
@@ -48,7 +48,6 @@ class Instant(NamedTuple):
 
     Attributes:
         left_out: by partition and producer, the first offset of each transaction that was open.
-        held_back: partitions that end early, before a transaction that did not end in time.
         why_split: why transactions may be in the backup in part; "" if none is.
     """
 
@@ -56,7 +55,6 @@ class Instant(NamedTuple):
     extents: dict[TopicPartition, Extent]
     groups: OffsetsOfGroups
     left_out: dict[TopicPartition, dict[int, int]]
-    held_back: list[TopicPartition]
     why_split: str = ""
 
 
@@ -72,7 +70,6 @@ class InstantFinder:
     Attributes:
         list_topics: returns the topics to back up.
         names: the only topics that the user wants, if any were named.
-        transaction_wait: seconds to wait for open transactions that acknowledged records follow.
         failures: gets the partitions whose last batches cannot be read.
     """
 
@@ -80,7 +77,6 @@ class InstantFinder:
     list_topics: Callable[[], Awaitable[list[TopicNow]]]
     names: Collection[str]
     timeout: float
-    transaction_wait: float
     unavailable: Collection[TopicPartition]
     failures: dict[TopicPartition, PegelError]
     _pauses: int = 0
@@ -96,9 +92,8 @@ class InstantFinder:
                 attempts += 1
                 # Such a backup is incomplete anyway.
                 is_hopeless = self.unavailable or groups.why_incomplete
-                is_last = is_hopeless or self._pauses >= _PAUSES_MAX or attempts >= _ATTEMPTS_MAX
-                if is_last or not why_split:
-                    ends = await self._stable_ends({tp: tails[tp].end for tp in starts})
+                if is_hopeless or attempts >= _ATTEMPTS_MAX or not why_split:
+                    ends = {tp: tails[tp].end for tp in starts}
                     break
             except TopicNotFoundError:
                 if not await deleted_topics(cluster, _ids(topics), _ids(topics), self.timeout):
@@ -109,7 +104,6 @@ class InstantFinder:
             {tp: Extent(min(starts[tp], end), end) for tp, end in ends.items()},
             groups,
             {tp: tails[tp].left_out(end) for tp, end in ends.items()},
-            [tp for tp, end in ends.items() if end < tails[tp].end],
             why_split,
         )
 
@@ -120,7 +114,8 @@ class InstantFinder:
         wanted = self._partitions(topics)
         why_no_coordinator = await snapshot.wait_for_coordinators(self.client, self.timeout)
         stable = await self._offsets(wanted, LATEST, _READ_COMMITTED)
-        async with self._paused_commits(is_useful=not (why_no_coordinator or self.unavailable)):
+        is_useful = self._pauses < _PAUSES_MAX and not (why_no_coordinator or self.unavailable)
+        async with self._paused_commits(is_useful=is_useful):
             before = await self._offsets(wanted, LATEST)
             answers = [await self._is_committing()]
             groups = await snapshot.offsets_of_groups(self.client, self.timeout)
@@ -188,26 +183,34 @@ class InstantFinder:
             return
         cluster = self.client._cluster
         pause_id, seconds = cluster.random.getrandbits(31), PAUSE_MS_MAX / 1000
+        brokers = list(cluster.metadata.view.brokers.values())
         began = cluster.clock.monotonic()
 
-        async def pause(left: float) -> int:
+        async def pause(broker: Endpoint, left: float) -> int | None:
+            """The commits under way. Apache Kafka and earlier releases cannot pause."""
             request = PauseCommitsRequest(pause_id=pause_id, duration_ms=int(left * 1000))
-            answers = await ask_live_brokers(
-                cluster, request, PauseCommitsResponse, min(self.timeout, seconds)
-            )
-            return sum(answer.committing for answer in answers.values())
+            try:
+                answer = await cluster.pool.ask(
+                    broker, request, PauseCommitsResponse, timeout=seconds / 2
+                )
+            except PegelError:  # a pause also ends by itself
+                return None
+            return answer.committing
+
+        async def settle(broker: Endpoint) -> bool:
+            """Whether the broker has paused."""
+            committing = None
+            while (waited := cluster.clock.monotonic() - began) < seconds / 2:
+                if not (committing := await pause(broker, seconds - waited)):
+                    break
+                await asyncio.sleep(_POLL_SECONDS)
+            return committing is not None
 
         try:
-            with suppress(PegelError):  # Apache Kafka and earlier releases cannot pause
-                while (waited := cluster.clock.monotonic() - began) < seconds / 2:
-                    if not await pause(seconds - waited):
-                        break
-                    await asyncio.sleep(_POLL_SECONDS)
-                self._pauses += 1
+            self._pauses += any(await asyncio.gather(*map(settle, brokers)))
             yield
         finally:
-            with suppress(PegelError):  # the pause ends by itself
-                await pause(0)
+            await asyncio.gather(*(pause(broker, 0) for broker in brokers))
 
     async def _read(self, tails: dict[TopicPartition, Tail], ids: dict[str, str]) -> None:
         async def take(tp: TopicPartition, _: int, fetched: _Fetched) -> None:
@@ -236,20 +239,6 @@ class InstantFinder:
             checked=True,
             failures=self.failures,
         )
-
-    async def _stable_ends(self, wanted: dict[TopicPartition, int]) -> dict[TopicPartition, int]:
-        """Wait until committed records can be read up to these offsets; return how far they can."""
-        cluster, attempts = self.client._cluster, 0
-        deadline = cluster.clock.monotonic() + self.transaction_wait
-        ends, waiting = dict(wanted), list(wanted)
-        while True:
-            stable = await self._offsets(waiting, LATEST, _READ_COMMITTED)
-            ends |= {tp: min(offset, wanted[tp]) for tp, offset in stable.items()}
-            waiting = [tp for tp in waiting if ends[tp] < wanted[tp]]
-            if not waiting or cluster.clock.monotonic() >= deadline:
-                return ends
-            await asyncio.sleep(cluster.retry_pause(attempts))
-            attempts += 1
 
 
 def _ids(topics: Iterable[TopicNow]) -> dict[str, str]:

@@ -17,7 +17,7 @@ from typing import NamedTuple, TypeVar
 
 from pegel.addons.queues.offsets import set_start_offsets
 from pegel.client import AsyncClient
-from pegel.errors import PegelError
+from pegel.errors import AuthorizationError, PegelError
 from pegel.protocol.errors import ErrorCode
 from pegel.types import CommittedOffset, TopicPartition
 from pegel_tools.addons.backups.access import restore_quotas, restore_rules, restore_users
@@ -33,7 +33,12 @@ from pegel_tools.addons.backups.plan import (
     obstacles,
     plan_restore,
 )
-from pegel_tools.addons.backups.shared_state import continue_revisions, note_backup, restore_values
+from pegel_tools.addons.backups.shared_state import (
+    continue_revisions,
+    note_backup,
+    restore_values,
+    revision_of,
+)
 from pegel_tools.addons.backups.source import StoredTopic, find_topics
 from pegel_tools.addons.backups.stored import StoredPartition
 from pegel_tools.addons.backups.stores import Store
@@ -286,8 +291,8 @@ async def carry_out(
         if plan.same_offsets and one.stored.start:
             await trim(client, tp, one.stored.start, timeout)
 
-    if plan.is_whole:  # First, so that no program gets a low token while the records are written.
-        done.has_low_tokens = not await continue_revisions(client, moment.revision, timeout)
+    # First, so that no program gets a low token while the records are written.
+    done.has_low_tokens = not await _continue_tokens(client, plan, timeout)
     await prepare_topics(client, plan.topics, timeout)
     _, written = await _each_partition(
         client, checked.partitions, write_one, Pace(limit), on_progress
@@ -315,6 +320,28 @@ async def carry_out(
         done.rules_left_out = await restore_rules(client, moment.rules, timeout)
         done.without_password = await restore_users(client, moment.users, timeout)
     return done
+
+
+async def _continue_tokens(client: AsyncClient, plan: Plan, timeout: float) -> bool:
+    """Whether new fencing tokens are above those of the backup's cluster.
+
+    Single topics need higher tokens too, unless they return to the cluster that has issued theirs.
+    """
+    moment = plan.moment
+    if plan.is_whole:
+        return await continue_revisions(client, moment.revision, timeout)
+    if not moment.revision:
+        return True
+    cluster_id = (await client.admin.describe_cluster(timeout=timeout)).cluster_id
+    try:
+        if (
+            cluster_id == moment.cluster_id
+            and await revision_of(client, timeout) >= moment.revision
+        ):
+            return True
+        return await continue_revisions(client, moment.revision, timeout)
+    except AuthorizationError:
+        return False
 
 
 async def _restore_groups(

@@ -99,6 +99,13 @@ async def revision_of(client: AsyncClient, timeout: float) -> int:
     return 0 if response is None else response.revision
 
 
+async def count_hidden_values(client: AsyncClient, timeout: float) -> int:
+    """How many values the client may not see. Releases up to 0.8.0 do not tell."""
+    operation = StateOperation(kind=OperationKind.GET, range_end=EVERYTHING, limit=1)
+    response = await _ask(client, [operation], timeout, count_hidden=True)
+    return 0 if response is None else response.hidden
+
+
 async def continue_revisions(client: AsyncClient, backed_up: int, timeout: float) -> bool:
     """Make all later revisions and fencing tokens higher than those of the backup's cluster.
 
@@ -160,13 +167,20 @@ def _portions(values: Iterable[ValueBackup]) -> Iterator[list[StateOperation]]:
 
 
 async def _ask(
-    client: AsyncClient, operations: list[StateOperation], timeout: float, min_revision: int = 0
+    client: AsyncClient,
+    operations: list[StateOperation],
+    timeout: float,
+    *,
+    min_revision: int = 0,
+    count_hidden: bool = False,
 ) -> StateTransactionResponse | None:
     """None if there is no shared state."""
     requests = StateRequests(client._cluster)
     try:
         return await requests.transact(
-            StateTransactionRequest(success=operations, min_revision=min_revision),
+            StateTransactionRequest(
+                success=operations, min_revision=min_revision, count_hidden=count_hidden
+            ),
             "shared state",
             timeout,
         )

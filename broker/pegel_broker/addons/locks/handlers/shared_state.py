@@ -26,7 +26,7 @@ from pegel_broker.addons.locks.handlers.state_messages import (
     request_id_of,
     response_of,
 )
-from pegel_broker.addons.locks.handlers.state_reads import read_current
+from pegel_broker.addons.locks.handlers.state_reads import count_hidden, read_current
 from pegel_broker.addons.locks.handlers.state_rights import StateRights, check_rights
 from pegel_broker.handlers.forwarding import ControllerMissingError, without_holding_up
 from pegel_broker.handlers.registry import handles
@@ -66,7 +66,10 @@ async def _carry_out(request: Request[StateTransactionRequest]) -> StateTransact
         asked = _checked(request, rights)
         locks = locks_of(asked) if message.everywhere else ()
         if all(o.kind == OperationKind.GET for o in (*asked.success, *asked.failure)):
-            return await read_current(request, rights, asked, locks)
+            found = await read_current(request, rights, asked, locks)
+            if message.count_hidden:
+                found.hidden = await count_hidden(access, rights)
+            return found
         narrowed = await _within_rights(request, rights, asked) if rights.restricted else asked
         await _notice_who_is_gone(request)
         response = await access.transact(narrowed)

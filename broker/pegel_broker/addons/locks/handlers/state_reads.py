@@ -15,6 +15,7 @@ from pegel.protocol.messages.state_transaction import (
 )
 from pegel.protocol.pre_encoded import EncodedList
 from pegel.protocol.schema import Message
+from pegel.protocol.shared_state import EVERYTHING, LAST_BACKUP
 from pegel.runtime.timeouts import time_limit
 from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.handlers.state_messages import (
@@ -74,6 +75,21 @@ async def read_current(
         return await _in_slices(found, state, request.version)
     await access.small_reads.turn()
     return read(state, rights, asked, access.small_reads)
+
+
+async def count_hidden(access: StateAccess, rights: StateRights) -> int:
+    """The values that a backup by this client would lack. Raises StateAccessError, StateError."""
+    if (sees := rights.sees) is None:
+        return 0
+    if not rights.sees_all_sessions():
+        text = "The client lacks the right: describe on the cluster"
+        raise StateError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, text)
+    state, hidden = state_of(await access.current()), 0
+    for number, (key, stored) in enumerate(state.entries.items(*keys_in("", EVERYTHING)), 1):
+        hidden += not (StateEntry(*stored).session_id or key == LAST_BACKUP or sees(key))
+        if not number % SLICE:
+            await asyncio.sleep(0)
+    return hidden
 
 
 def is_large(state: SharedState, asked: ChangeStateRequest) -> bool:
