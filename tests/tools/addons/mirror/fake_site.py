@@ -57,7 +57,7 @@ class FakeSite:
     """Stands in for a client, its admin, its fetchers, and the route that ends here."""
 
     def __init__(self, incoming: Route) -> None:
-        self.admin = self
+        self.admin = self.state = self
         self.incoming = incoming
         self.ledger = Ledger(incoming)
         self.entries: dict[TopicPartition, Entry] = {}
@@ -78,6 +78,9 @@ class FakeSite:
 
     def commit(self, group: str, tp: TopicPartition, offset: int) -> None:
         self.groups[group] = self.groups.get(group, {}) | {tp: CommittedOffset(offset, 3, "note")}
+
+    async def _revision(self):
+        return 0
 
     # -- the admin
 

@@ -146,6 +146,9 @@ async def test_a_switch_says_what_it_compared_and_what_it_cannot_see(sites: Site
         "not copied by this route: payments-eu",
     ):
         assert expected in said
+    assert "fencing tokens" not in said
+    async with sites.a.lock("ledger"):
+        assert "fencing tokens" in "\n".join(await sites.switch(route, force=True))
 
 
 @pytest.mark.ci

@@ -10,6 +10,9 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 
+from pegel.client import AsyncClient
+from pegel.errors import PegelError, UnsupportedFeatureError
+from pegel.protocol.errors import ErrorCode
 from pegel.runtime.plurals import counted, joined
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.groups import (
@@ -134,6 +137,12 @@ class Switch:
             steps.append(f"share groups are not moved: {_some(share)}")
         if self._missing:
             steps.append("set the offsets of the groups that were offline, which were not moved")
+        if await _may_use_shared_state(self._seen.source):
+            steps.append(
+                "if programs use locks or shared values, run `pegel backup create "
+                f"--without-topics` in {here} and restore that in {there}, or fencing tokens "
+                "may go back"
+            )
         steps.append("stop the mirror")
         stamps = await admin.topic_settings(TIMESTAMP_TYPE, list(seen.source.topics))
         steps += [
@@ -240,6 +249,14 @@ class Switch:
                 continue
             repeat = would_repeat(group, tp, reason)
             raise MirrorError(f"nothing was switched: {repeat}; --force accepts that")
+
+
+async def _may_use_shared_state(client: AsyncClient) -> bool:
+    try:
+        return await client.state._revision() > 0
+    except PegelError as error:
+        is_missing = isinstance(error, UnsupportedFeatureError)
+        return not is_missing and error.code is not ErrorCode.UNSUPPORTED_VERSION
 
 
 def _first(texts: Sequence[str]) -> str:
