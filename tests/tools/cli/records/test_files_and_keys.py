@@ -197,6 +197,12 @@ def test_csv_rows_stay_whole_or_are_refused():
                 _ = split(lines[:cut], 0), split(lines[cut:], cut)
 
 
+def test_json_in_a_cell_joins_no_rows():
+    lines = [b'a\t{"sql":"stop;"}', b'b\t["x,"]', b'c\t{"sql":"go"}']
+    assert CsvRows().feed(lines) == lines
+    assert CsvRows().feed([b'a,"{""b"":', b'1}"']) == [b'a,"{""b"":\n1}"', b""]
+
+
 def test_open_quotes_of_other_text_are_written():
     lines = [b'a 5" disk', b'He said, "yes', b'and no", twice', b'{"a":"\\""}', b'{"b":"\\""}']
     assert WholeRows(PlainLines(None, ()))(lines, 0).values == lines

@@ -15,6 +15,7 @@ _QUOTED = rb'"(?:[^"]++|"")*+'
 _OPEN_ROW = re.compile(rb'(?:(?:%b"[^,;\t]*+|[^",;\t][^,;\t]*+|)[,;\t])*+%b' % (_QUOTED, _QUOTED))
 _CELL = rb'(?:%b"|[^",;\t\n]*+)' % _QUOTED
 _WHOLE_ROW = re.compile(rb"%b(?:[,;\t]%b)++" % (_CELL, _CELL))
+_JSON = re.compile(rb'[\[{] *+"')
 # A field in quotes that contains quotes, as spreadsheets write it. No JSON string looks like this.
 _DOUBLED_QUOTES = re.compile(rb'"[^"]*+(?:""[^"]*+)++"')
 # The end of an open row is looked for in so many further lines of an input that may not be CSV.
@@ -23,6 +24,13 @@ _ROW_LINES_MAX = 1000
 
 def is_csv_name(path: str) -> bool:
     return path.lower().removesuffix(".gz").endswith((".csv", ".tsv"))
+
+
+def _begins_long_row(line: bytes) -> bool:
+    """In JSON such as ``{"sql":"stop;"}``, a quote after a separator opens no cell."""
+    if not _OPEN_ROW.fullmatch(line):
+        return False
+    return line.count(b'"') % 2 == 1 or not _JSON.search(line)
 
 
 class CsvRows:
@@ -41,7 +49,7 @@ class CsvRows:
             self.end()
         rows = []
         for line in lines:
-            if not self._open and (b'"' not in line or not _OPEN_ROW.fullmatch(line)):
+            if not self._open and (b'"' not in line or not _begins_long_row(line)):
                 rows.append(line)
             elif not self._open or _OPEN_ROW.fullmatch(b'"' + line):
                 self._open.append(line)
