@@ -99,3 +99,17 @@ async def test_nothing_changes_if_a_topic_would_shrink_or_lose_records():
             file = json.dumps({"topics": [{"name": "new"}, topic]}).encode()
             assert cause in (await run("topics apply - --execute", code=1, stdin=file)).err
         assert (await run("topics export")).out == before
+
+
+@pytest.mark.process
+async def test_missing_settings_delete_no_records_of_a_compacted_topic():
+    bare = b'[[topics]]\nname = "t"\n'
+    compacted = bare + b'settings.cleanup.policy = "compact"\n'
+    async with node_and_commands() as (_, run):
+        await run("topics create t -c cleanup.policy=compact -c retention.ms=-1")
+        refused = await run("topics apply - --execute", stdin=bare, code=1)
+        assert "cleanup.policy=compact, which the file lacks" in refused.err
+        await run("topics alter t -c min.compaction.lag.ms=30d -c delete.retention.ms=1h")
+        refused = await run("topics apply - --execute", stdin=compacted, code=1)
+        assert "min.compaction.lag.ms" in refused.err
+        assert "retention.ms" not in refused.err  # These defaults keep no fewer records.

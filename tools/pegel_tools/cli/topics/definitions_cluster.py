@@ -9,7 +9,13 @@ from pegel.admin.types import ConfigSource, TopicDescription
 from pegel.client import AsyncClient
 from pegel.errors import AuthorizationError
 from pegel_tools.cli.shared.options import explain
-from pegel_tools.cli.topics.definitions_plan import Change, Existing, refusals, reset_limits
+from pegel_tools.cli.topics.definitions_plan import (
+    COMPACTION_DELAYS,
+    Change,
+    Existing,
+    refusals,
+    reset_limits,
+)
 from pegel_tools.copying.settings import (
     FENCING_LOCK,
     KEEPING,
@@ -83,7 +89,9 @@ async def _default_limits(client: AsyncClient, timeout: float) -> dict[str, str]
     except AuthorizationError:
         return {}
     values = {one.name: one.value for one in configs if one.value is not None}
-    found = {key: values[f"log.{key}"] for key in KEEPING if f"log.{key}" in values}
+    names = {key: f"log.{key}" for key in KEEPING}
+    names |= {key: f"log.cleaner.{key}" for key in COMPACTION_DELAYS}
+    found = {key: values[name] for key, name in names.items() if name in values}
     for unit, milliseconds in ("minutes", 60_000), ("hours", 3_600_000):
         if (coarser := values.get(f"log.retention.{unit}")) is not None:
             found.setdefault(RETENTION_MS, str(int(coarser) * milliseconds))

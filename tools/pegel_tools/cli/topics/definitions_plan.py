@@ -7,8 +7,18 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from pegel.runtime.plurals import counted
-from pegel_tools.copying.settings import KEEPING, TopicSettings, changed, keeps_less
+from pegel_tools.copying.settings import (
+    DELETE_RETENTION_MS,
+    KEEPING,
+    TopicSettings,
+    changed,
+    keeps_less,
+    tombstones_kept_ms,
+)
 from pegel_tools.many_topics import Definition
+
+# Compaction keeps replaced records and tombstones for at least these times.
+COMPACTION_DELAYS = ("min.compaction.lag.ms", DELETE_RETENTION_MS)
 
 
 class Existing(NamedTuple):
@@ -62,7 +72,15 @@ def _normal(value: str | None) -> str | None:
 
 def reset_limits(change: Change) -> list[str]:
     """The settings that the change resets, of those that decide which records are kept."""
-    return [key for key in KEEPING if change.settings.get(key, "") is None]
+    return [key for key in (*KEEPING, *COMPACTION_DELAYS) if change.settings.get(key, "") is None]
+
+
+def _keeps_less(after: Mapping[str, str], before: Mapping[str, str]) -> list[str]:
+    """Return the settings that make a topic delete records sooner."""
+    keys = keeps_less(after, before)
+    if tombstones_kept_ms(after) is not None:
+        keys += [k for k in COMPACTION_DELAYS if int(after.get(k, 0)) < int(before.get(k, 0))]
+    return keys
 
 
 def refusals(name: str, change: Change, defaults: Mapping[str, str]) -> Iterator[str]:
@@ -88,8 +106,10 @@ def refusals(name: str, change: Change, defaults: Mapping[str, str]) -> Iterator
     asked = changed(
         now.settings.in_effect, {k: v for k, v in change.settings.items() if v is not None}
     )
+    # Resets that are harmless one by one can delete records together.
+    harmful = _keeps_less(changed(asked, {key: defaults.get(key) for key in resets}), asked)
     for key in resets:
-        if key not in defaults or keeps_less({**asked, key: defaults[key]}, asked):
+        if key in harmful or (key in KEEPING and key not in defaults):
             yield (
                 f"topic {name} has {key}={now.settings.own[key]}, which the file lacks, and the "
                 f"default may delete records: add the setting to the file, or run `pegel topics "
@@ -120,4 +140,4 @@ def keeps_fewer_records(change: Change) -> bool:
         return False
     before = change.before.settings.in_effect
     after = changed(before, {k: v for k, v in change.settings.items() if v is not None})
-    return bool(keeps_less(after, before))
+    return bool(_keeps_less(after, before))
