@@ -17,7 +17,7 @@ class BytesPerSecond(float):
 class Rate(Number):
     """The limits apply to records or requests. ``without_bytes`` says why bytes are refused."""
 
-    name = "rate"
+    name = "load rate"
 
     def __init__(self, *, without_bytes: str = "", **limits: Any) -> None:
         super().__init__(**limits)

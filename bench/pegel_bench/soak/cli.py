@@ -28,6 +28,7 @@ _RATE_MIN, _RATE_MAX = 10, 100_000
     default=1000,
     show_default=True,
     type=Rate(min=_RATE_MIN, max=_RATE_MAX),
+    metavar="RATE",
     help="Records per second, of half a kilobyte each, such as 500, 10k or 5MB/s.",
 )
 @click.option(
