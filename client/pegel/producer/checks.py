@@ -106,6 +106,11 @@ def check_timestamps(timestamps: Sequence[int | datetime]) -> Sequence[int]:
 def check_timestamp(timestamp: int | datetime) -> int:
     """Return the timestamp in milliseconds. Raises TypeError or ValueError."""
     if isinstance(timestamp, datetime):
+        if timestamp.utcoffset() is None:
+            raise ValueError(
+                f"the timestamp {timestamp} has no time zone: use datetime.now(UTC), or call "
+                ".astimezone() if it is local time"
+            )
         return to_milliseconds(timestamp)
     number = as_int(timestamp)
     if type(number) is not int:

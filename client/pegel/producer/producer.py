@@ -165,7 +165,7 @@ class Producer(Generic[K_contra, V_contra]):
             value: ``None`` is a tombstone: it deletes the key in a compacted topic. Text in keys,
                 values and headers is written as UTF-8.
             partition: by default, chosen by the key's hash, or evenly if there is no key.
-            timestamp: a datetime, or milliseconds since the epoch; by default, now.
+            timestamp: an aware datetime, or milliseconds since the epoch; by default, now.
             timeout: seconds to wait; by default, the producer's ``delivery_timeout``. The record
                 may still be written after a time-out.
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import Any
 
 import pytest
@@ -19,6 +20,7 @@ IMPOSSIBLE = [
         "timestamp must be a datetime or an int, milliseconds since the epoch, not float",
     ),
     ({"timestamp": 1 << 63}, ValueError, r"below 2\*\*63"),
+    ({"timestamp": datetime.fromisoformat("2030-01-02")}, ValueError, "has no time zone"),
     ({"timestamp": -1}, ValueError, "at least 0"),
 ]
 
