@@ -31,8 +31,8 @@ if TYPE_CHECKING:
 @cluster_options
 @partitions_option(help="Number of partitions. [default: the broker's setting]")
 @replication_option(
-    help="Replicas of each partition. [default: the broker's setting, which is 1 as in Kafka, and "
-    "up to 3 with `pegel up`]",
+    help="Replicas of each partition. [default: the broker's setting, which is 3, or fewer "
+    "while the cluster has fewer brokers]",
 )
 @set_option
 @click.option("--if-not-exists", is_flag=True, help="Succeed if the topic already exists.")
