@@ -18,9 +18,10 @@ _DIVISORS = {
     "max.decompressed.batch.bytes": 16,
 }
 # What a node needs without any replica, and for each replica that is written and read. Both include
-# the peaks of a failover and of a start; dev/campaigns/small_site/full.py measures them.
+# the kernel's memory for the files, and the peaks of a failover and of a start.
+# dev/campaigns/small_site/full.py measures them.
 _NODE_BYTES = 64_000_000
-_REPLICA_BYTES = 16_000
+_REPLICA_BYTES = 24_000
 _SHARED_FILE = "nodes.cgroup"
 
 

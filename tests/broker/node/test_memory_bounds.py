@@ -142,7 +142,7 @@ def test_the_bound_on_replicas_follows_the_memory_unless_it_is_set() -> None:
         config = NodeConfig(1, "/data", controllers, settings=settings, memory_bytes=memory)
         return config.capacity.replicas_max
 
-    assert (bound(256_000_000), bound(1_000_000_000)) == (12_000, 58_500)  # as the manual says
+    assert (bound(256_000_000), bound(1_000_000_000)) == (8_000, 39_000)  # as the manual says
     assert bound(64_000_000) > 0
     assert bound(None) == bound(256_000_000, **{"broker.replicas.max": "-1"}) == -1
     assert bound(256_000_000, **{"broker.replicas.max": "50000"}) == 50_000
