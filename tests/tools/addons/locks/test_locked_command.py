@@ -214,9 +214,9 @@ def test_a_command_may_clean_up_before_others_can_have_the_lock(
         with pytest.raises(pegel.LockLostError):  # nothing begins without the lock
             await LockedCommand(["echo", "again"]).run(lock)  # type: ignore[arg-type]
 
-    before = signal.getsignal(signal.SIGHUP)
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)  # uvloop leaves the handlers of earlier tests.
     asyncio.run(main())
-    assert signal.getsignal(signal.SIGHUP) == before
+    assert signal.getsignal(signal.SIGHUP) == signal.SIG_DFL
     assert capfd.readouterr().out == "clean\n"
 
 
