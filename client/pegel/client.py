@@ -274,6 +274,7 @@ class AsyncClient:
         """Delete a topic and its records; see ``admin.delete_topic``."""
         await self.admin.delete_topic(name, timeout=timeout)
 
+    @names_our_arguments
     async def send(
         self,
         topic: str,

@@ -6,6 +6,7 @@ from datetime import UTC, date, datetime
 from decimal import Decimal
 from enum import Enum
 from itertools import islice
+from unittest.mock import create_autospec
 from uuid import UUID
 
 import pytest
@@ -81,6 +82,8 @@ def test_the_variable_names_the_cluster_unless_an_address_is_given(monkeypatch):
         ("consumer", "session_timeout_ms", "use session_timeout, in seconds"),
         ("producer", "linger.ms", "use linger_ms"),
         ("producer", "colour", "unexpected keyword argument 'colour'"),
+        ("send", "timestamp_ms", "use timestamp$"),
+        ("send", "on_delivery", "send_soon"),
         ("create_topic", "num_partitions", "use partitions"),
         ("__init__", "bootstrap_servers", "use bootstrap$"),
         ("__init__", "sasl_plain_username", "credentials"),
@@ -88,7 +91,13 @@ def test_the_variable_names_the_cluster_unless_an_address_is_given(monkeypatch):
 )
 def test_another_clients_argument_gets_our_name(kind, method, name, advice):
     with pytest.raises(TypeError, match=advice):
-        getattr(kind, method)(None, **{name: 1})
+        asyncio.run(getattr(kind, method)(None, **{name: 1}))
+
+
+async def test_a_mock_of_the_client_can_be_awaited():
+    client = create_autospec(pegel.AsyncClient, instance=True)
+    await client.create_topic("t")
+    client.create_topic.assert_awaited_once_with("t")
 
 
 @pytest.mark.parametrize(

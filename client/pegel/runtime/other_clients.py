@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import functools
 import inspect
-from collections.abc import Callable, Collection
-from typing import ParamSpec, TypeVar
+from collections.abc import Awaitable, Callable, Collection, Iterable
+from typing import ParamSpec, TypeVar, cast
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
-# By the names of kafka-python and aiokafka, which are Kafka's settings with underscores.
+# By the names of confluent-kafka, kafka-python and aiokafka; a setting's dots are underscores.
 _OURS = {
     "auto_offset_reset": "offset_reset",
     "batch_size": "batch_bytes",
     "bootstrap_servers": "bootstrap",
     "buffer_memory": "buffer_bytes",
+    "callback": "a producer's send_soon(on_delivery=…)",
     "client_id": "options=pegel.ClientOptions(client_id=…)",
     "client_rack": "rack",
     "compression_type": "compression",
@@ -33,12 +34,14 @@ _OURS = {
     "max_request_size": "request_bytes",
     "num_partitions": "partitions",
     "on_assign": "on_assigned",
+    "on_delivery": "a producer's send_soon(on_delivery=…)",
     "on_revoke": "on_revoked",
     "partition_assignment_strategy": "assignors",
     "replication_factor": "replication",
     "request_timeout_ms": "options=pegel.ClientOptions(request_timeout=…), in seconds",
     "security_protocol": "tls and credentials",
     "ssl_cafile": "tls",
+    "timestamp_ms": "timestamp",
     "topic_configs": "config",
 }
 
@@ -46,18 +49,26 @@ _OURS = {
 def names_our_arguments(function: Callable[P, T]) -> Callable[P, T]:
     """Decorate a function, so that the error for another client's argument names ours."""
 
+    def check(names: Iterable[str]) -> None:
+        known = inspect.signature(function).parameters
+        for name in names:
+            if name not in known and (ours := _our_name(name.replace(".", "_"), known.keys())):
+                raise TypeError(f"there is no argument {name!r} here: use {ours}") from None
+
     @functools.wraps(function)
     def checked(*args: P.args, **keywords: P.kwargs) -> T:
         try:
             return function(*args, **keywords)
         except TypeError:
-            known = inspect.signature(function).parameters
-            for name in (name for name in keywords if name not in known):
-                if ours := _our_name(name.replace(".", "_"), known.keys()):
-                    raise TypeError(f"there is no argument {name!r} here: use {ours}") from None
+            check(keywords)
             raise
 
-    return checked
+    @functools.wraps(function)
+    async def awaited(*args: P.args, **keywords: P.kwargs) -> object:
+        return await cast("Awaitable[object]", checked(*args, **keywords))
+
+    # A mock of the client has to know which methods are awaited.
+    return cast("Callable[P, T]", awaited) if inspect.iscoroutinefunction(function) else checked
 
 
 def _our_name(name: str, known: Collection[str]) -> str:
@@ -65,6 +76,6 @@ def _our_name(name: str, known: Collection[str]) -> str:
         return "the client's credentials, such as pegel.Scram256(user, password)"
     if name in known:
         return name
-    if (without_unit := name.removesuffix("_ms")) in known:
+    if name not in _OURS and (without_unit := name.removesuffix("_ms")) in known:
         return f"{without_unit}, in seconds"
     return _OURS.get(name, "")

@@ -141,6 +141,7 @@ class Client:
         """Delete a topic and its records; see ``admin.delete_topic``."""
         return self._portal.call(self._inner.delete_topic(name, timeout=timeout))
 
+    @names_our_arguments
     def send(
         self,
         topic: str,
