@@ -25,10 +25,11 @@ from typing import assert_type
 import pegel
 
 client, other = pegel.Client(), pegel.AsyncClient()
-assert_type(client.producer(), pegel.Producer[bytes, bytes])
-assert_type(client.producer(value_serializer=pegel.to_json), pegel.Producer[bytes, object])
+assert_type(client.producer(), pegel.Producer[bytes | str, bytes | str])
+assert_type(client.producer(value_serializer=pegel.to_json), pegel.Producer[bytes | str, object])
 assert_type(client.consumer("t", key_deserializer=bytes.decode), pegel.Consumer[str, bytes])
-assert_type(other.producer(), pegel.AsyncProducer[bytes, bytes])
+assert_type(other.producer(), pegel.AsyncProducer[bytes | str, bytes | str])
+only_bytes: pegel.Producer[bytes, bytes] = client.producer()
 assert_type(other.consumer("t"), pegel.AsyncConsumer[bytes, bytes])
 """
 

@@ -51,7 +51,7 @@ async def test_a_follower_copies_the_empty_batches(is_in_sync):
         assert len(list(iter_batches(await replicas.until_identical()))) == EMPTIED
 
 
-@pytest.mark.parametrize("has_memory", [True, False])
+@pytest.mark.parametrize("has_memory", [True, pytest.param(False, marks=pytest.mark.interpreted)])
 async def test_a_consumer_gets_no_empty_batch_between_records(has_memory, monkeypatch):
     """kafka-go crashes at two in a row. Without memory, a large batch stays in its file."""
     if not has_memory:

@@ -6,8 +6,10 @@ import asyncio
 import functools
 import importlib
 import inspect
+import tempfile
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -52,11 +54,19 @@ def _passing(test_id: str) -> Callable[[], object]:
     module = importlib.import_module(path.removesuffix(".py").replace("/", "."))
     function = getattr(module, test)
 
+    parameters = inspect.signature(function).parameters
+
     def call() -> None:
-        if inspect.iscoroutinefunction(function):
-            asyncio.run(function(*arguments))
-        else:
-            function(*arguments)
+        with tempfile.TemporaryDirectory() as folder, pytest.MonkeyPatch.context() as monkeypatch:
+            fixtures = {"tmp_path": Path(folder), "monkeypatch": monkeypatch}
+            given = {name: fixtures[name] for name in parameters if name in fixtures}
+            others = [name for name in parameters if name not in fixtures]
+            for name, text in zip(others, arguments, strict=False):
+                given[name] = int(text) if name == "seed" else text
+            if inspect.iscoroutinefunction(function):
+                asyncio.run(function(**given))
+            else:
+                function(**given)
 
     call()
     return call
