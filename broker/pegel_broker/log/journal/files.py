@@ -21,9 +21,15 @@ from pegel_broker.log.segments.segment import remove_leftover
 
 # The size of a new file: its head, and the block that follows its last round.
 EMPTY_BYTES = 2 * BLOCK
-# During its first lap, a file grows by this many zeros at a time. A sync of bytes that were written
-# before needs only one flush, because the file system has nothing of its own to write.
-GROWTH_BYTES = 256 << 10
+
+
+def growth_after(round_bytes: int) -> int:
+    """Return by how many zeros a file grows, during its first lap, if rounds have this size.
+
+    A sync of bytes that were written before needs only one flush, because the file system has
+    nothing of its own to write. Growing takes further flushes, so it has to be rare.
+    """
+    return min(64 * round_bytes, 2 << 20)
 
 
 class JournalFiles:

@@ -22,7 +22,7 @@ from pegel.runtime.callbacks import ignore
 from pegel.runtime.disk import DiskResult
 from pegel.runtime.disk_progress import expect_sync
 from pegel.runtime.disk_retry import RETRY_MIN, RetryingDiskQueue, is_temporary
-from pegel_broker.log.journal.files import EMPTY_BYTES, GROWTH_BYTES, JournalFiles
+from pegel_broker.log.journal.files import EMPTY_BYTES, JournalFiles, growth_after
 from pegel_broker.log.journal.format import (
     BLOCK,
     ENTRY_BYTES,
@@ -234,7 +234,8 @@ class Journal:
         file.end += len(blocks)
         size = 0
         if file.end + BLOCK > file.size:
-            size = max(file.end + BLOCK, min(file.end + GROWTH_BYTES, self._size_max(file)))
+            grown = file.end + growth_after(len(blocks))
+            size = max(file.end + BLOCK, min(grown, self._size_max(file)))
         write = partial(self._write, file.number, size, position, blocks)
         self._queue.run(write, partial(self._on_round_ended, round_, size, position), at_once=True)
 
