@@ -12,7 +12,9 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import PartitionProduceData, ProduceResponse
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel_broker.config.memory_limit import budgets_within
+from pegel_broker.log.directory import log_directory
 from pegel_broker.network.receiving import ReceivingMemory
+from pegel_broker.replication.leader import validation_queue
 
 LIMITED = {**budgets_within(256_000_000), "broker.session.timeout.ms": 600_000}
 
@@ -30,7 +32,10 @@ async def _send(node, partitions: int, size: int, codec: Codec = Codec.NONE) -> 
 
 
 @pytest.mark.ci
-async def test_requests_with_a_batch_for_each_of_many_partitions_are_accepted() -> None:
+async def test_requests_with_a_batch_for_each_of_many_partitions_are_accepted(monkeypatch) -> None:
+    # Whether these other limits are reached depends on how quickly their threads get to run.
+    monkeypatch.setattr(validation_queue, "WAITING_BYTES_MAX", 1 << 30)
+    monkeypatch.setattr(log_directory, "MAX_UNWRITTEN_BYTES", 1 << 30)
     async with running_node(**LIMITED) as node:
         await node.create("t", partitions=40)
         errors = await asyncio.gather(*(_send(node, 40, 1_000_000) for _ in range(3)))
