@@ -134,7 +134,7 @@ class LoadRuns:
             yield from product([mode], self._rates(size) if mode == "open" else [UNLIMITED])
 
     def _rates(self, size: int) -> list[float]:
-        """The fixed rates, in records or requests of this many bytes."""
+        """Convert the fixed rates to records or requests a second, each of ``size`` bytes."""
         return [per_second(rate, size) for rate in self._plan.rates]
 
     def _load(self, size: int, partitions: int, *, is_open: bool) -> ProduceLoad:

@@ -23,7 +23,7 @@ FLUSH_SECONDS, REMOVAL_SECONDS = 0.005, 0.1
 
 
 class SlowDisk:
-    """One device: a sync waits for the bytes of the syncs before it."""
+    """Imitates a single device, on which a sync waits until earlier syncs are written."""
 
     def __init__(self, home: Path) -> None:
         self._home = home

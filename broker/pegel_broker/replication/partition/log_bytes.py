@@ -1,4 +1,4 @@
-"""How large a partition is, and how much of it follows an offset, by its local replica."""
+"""Measures a local replica's log: its total bytes, and the bytes from an offset on."""
 
 from __future__ import annotations
 

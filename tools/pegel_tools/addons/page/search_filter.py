@@ -162,7 +162,7 @@ class _Number(str):
 
 
 def _equals(found: object, wanted: str) -> bool:
-    """Whether a value in JSON is the one that a user has typed."""
+    """Whether a JSON value of a record equals the text of the user's search."""
     if isinstance(found, _Number):
         is_comparable = _NUMBER.fullmatch(found) and _NUMBER.fullmatch(wanted)
         return Decimal(found) == Decimal(wanted) if is_comparable else found == wanted

@@ -169,7 +169,7 @@ class ImportRun:
         return [outcome]
 
     async def _settle(self, names: Sequence[str]) -> list[str]:
-        """Wait for the last records, and return which lines and files were written."""
+        """Wait for the last records, and return messages on the lines and files written."""
         assert self._job is not None
         await self._job.close()
         told = [self._job.told()]

@@ -118,7 +118,7 @@ def refusals(name: str, change: Change, defaults: Mapping[str, str]) -> Iterator
 
 
 def describe_change(change: Change) -> str:
-    """``partitions 3 -> 6, retention.ms default -> 60000``."""
+    """Describe a topic's change, as in ``partitions 3 -> 6, retention.ms default -> 60000``."""
     now = change.before
     if now is None:
         numbers = (change.partitions, "partition"), (change.replication, "replica")
