@@ -9,7 +9,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from pegel.runtime.failure_reasons import reasons_in
+from pegel.text.failure_reasons import reasons_in
 from pegel_deploy.monitor import programs
 
 ROOT = Path(__file__).resolve().parents[1]

@@ -47,12 +47,12 @@ from pegel.errors import (
     UnsupportedFeatureError,
     UnsupportedVersionError,
 )
+from pegel.formats import from_json, from_msgpack, to_json, to_msgpack
 from pegel.producer.batch import Delivery
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.producer import Producer as AsyncProducer
 from pegel.producer.serializers import TopicSerializer
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.formats import from_json, from_msgpack, to_json, to_msgpack
 from pegel.security.credentials import OAuthBearer, Plain, Scram256, Scram512
 from pegel.security.oauth import ClientCredentials
 from pegel.security.tls import Tls

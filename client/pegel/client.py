@@ -29,6 +29,9 @@ from pegel.addons.queues.queues import Queues
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.addons.queues.worker import StopEvent
 from pegel.admin.admin import Admin
+from pegel.arguments.checks import as_timeout, check_number
+from pegel.arguments.integers import as_int
+from pegel.arguments.other_clients import names_our_arguments
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import closing, current_ending, ending_as, leave_block, raise_first
@@ -64,15 +67,12 @@ from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.producer import Producer
 from pegel.producer.serializers import Serializer, Serializers
 from pegel.runtime import Clock, Network
-from pegel.runtime.arguments import as_timeout, check_number
 from pegel.runtime.clock import RealClock
-from pegel.runtime.integers import as_int
-from pegel.runtime.network import RealNetwork
-from pegel.runtime.other_clients import names_our_arguments
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.timeouts import time_limit_at
+from pegel.runtime.networks.network import RealNetwork
+from pegel.runtime.scheduling.timeouts import time_limit_at
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls, as_tls
+from pegel.text.parsing.addresses import write_address
 from pegel.types import (
     GivenHeaders,
     K,

@@ -8,14 +8,14 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Literal, get_args
 
+from pegel.arguments.checks import check_number, check_text
+from pegel.arguments.integers import convert_fields
 from pegel.errors import PegelError
 from pegel.protocol.record_batch import Codec
-from pegel.runtime.arguments import check_number, check_text
-from pegel.runtime.integers import convert_fields
-from pegel.runtime.parsing.ack_modes import parse_acks
-from pegel.runtime.parsing.addresses import parse_address
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls
+from pegel.text.parsing.ack_modes import parse_acks
+from pegel.text.parsing.addresses import parse_address
 
 Acks = Literal[0, 1, -1, "all", "leader", "0", "1", "-1"]
 Compression = Literal["none", "gzip", "snappy", "lz4", "zstd"]

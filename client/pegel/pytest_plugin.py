@@ -141,7 +141,7 @@ def _say(config: pytest.Config, text: str) -> None:
 
 
 def _wanted(config: pytest.Config, make: type[ClusterSpec], owner: str) -> ClusterSpec:
-    from pegel.runtime.parsing.pairs import split_setting
+    from pegel.text.parsing.pairs import split_setting
 
     lines = config.getini("kafka_settings")
     settings = dict(split_setting(line, "NAME=VALUE, as kafka_settings needs") for line in lines)

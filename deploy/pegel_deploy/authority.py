@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from ipaddress import ip_address
 from pathlib import Path
 
-from pegel.runtime.certificates import certificates_in
+from pegel.runtime.tls.certificates import certificates_in
 from pegel.security.x509 import read_certificate
 from pegel_broker.security.certificate_authority import is_signed_by, new_authority, new_certificate
 from pegel_deploy.files import SECRET, save

@@ -9,8 +9,8 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
-from pegel.runtime.timeouts import time_limit
-from pegel_tools.health.diagnosis import Examination
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel_tools.health.collecting.examination import Examination
 
 _PAUSE = 1.0
 

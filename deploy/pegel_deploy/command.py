@@ -12,9 +12,9 @@ from pathlib import Path
 import click
 
 from pegel.errors import PegelError
-from pegel.runtime.parsing.addresses import parse_address
-from pegel.runtime.parsing.properties_file import PropertiesError
-from pegel.runtime.plurals import counted
+from pegel.text.parsing.addresses import parse_address
+from pegel.text.parsing.properties_file import PropertiesError
+from pegel.text.plurals import counted
 from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.security.certificate_authority import NoCryptographyError
 from pegel_deploy.authority import DROP_OLD, TRUST_NEW, USE_NEW
@@ -212,7 +212,7 @@ def container(mounted: Path) -> None:
 async def before_stop(seconds: float, node: int, bootstrap: str, timeout: float) -> None:
     """Wait for at most SECONDS until the cluster can spare NODE, as a pod does before it stops."""
     from pegel_deploy.before_stop import wait_until_spared
-    from pegel_tools.health.diagnosis import examine
+    from pegel_tools.health.collecting.examination import examine
 
     async with connect(bootstrap, timeout) as client:
         why = await wait_until_spared(node, lambda: examine(client, timeout), seconds)

@@ -9,8 +9,8 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Any, TypeVar
 
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.untrusted_text import decode_text
+from pegel.runtime.disks.disk import RealDisk
+from pegel.text.untrusted_text import decode_text
 from pegel_deploy.settings import PlanError
 
 T = TypeVar("T")

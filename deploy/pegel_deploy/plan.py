@@ -11,7 +11,7 @@ from ipaddress import ip_address
 from shlex import quote
 from types import MappingProxyType
 
-from pegel.runtime.parsing.addresses import write_address
+from pegel.text.parsing.addresses import write_address
 from pegel_broker.config.node_config import KEYS_URL, NodeConfig
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_deploy.settings import SHARED_FILE, PlanError, Sections, parsed, write_sections

@@ -10,7 +10,7 @@ import re
 import zlib
 from collections.abc import Collection, Iterator, Mapping
 
-from pegel.runtime.parsing import properties_file
+from pegel.text.parsing import properties_file
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.config.synonyms import names_of, why_outranked
 from pegel_broker.node.configuration import checked_config

@@ -20,9 +20,9 @@ from urllib.request import ProxyHandler, Request, build_opener
 
 from dev.support import background
 from dev.support.command import Interruptible
-from pegel.runtime.plurals import counted
-from pegel.runtime.tether import Tether
+from pegel.runtime.processes.tether import Tether
 from pegel.testing import ClusterError, LocalCluster
+from pegel.text.plurals import counted
 from pegel_bench.shared.processes import signals_held
 from pegel_bench.systems import waiting
 

@@ -14,7 +14,7 @@ from contextlib import contextmanager, suppress
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.codec import encode_response
 from pegel.protocol.messages.api_versions import ApiVersion, ApiVersionsResponse
-from pegel.runtime.free_ports import HOST, Ports
+from pegel.runtime.networks.free_ports import HOST, Ports
 from pegel.testing import LocalCluster
 
 _SPOKEN = {

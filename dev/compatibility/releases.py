@@ -12,8 +12,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from pegel import Client, ClientOptions, PegelError
-from pegel.runtime.free_ports import Ports
-from pegel.runtime.tether import Tether
+from pegel.runtime.networks.free_ports import Ports
+from pegel.runtime.processes.tether import Tether
 from pegel.testing import ClusterError
 from pegel_bench.systems.kafka import VERSION, classpath
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from pegel.protocol.codec import decode_response, encode_request
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.schema import Message
-from pegel.runtime.network import Network, RealNetwork
+from pegel.runtime.networks.network import Network, RealNetwork
 
 TIMEOUT = 20.0
 Address = tuple[str, int]

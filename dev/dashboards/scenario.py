@@ -21,7 +21,7 @@ from dev.dashboards.source import STEP
 from dev.support.node import free_port
 from dev.support.prometheus import Stack
 from pegel.metrics.clients import ClientCollector
-from pegel.runtime.threaded_http import ThreadedHttpServer
+from pegel.runtime.networks.threaded_http import ThreadedHttpServer
 from pegel.testing import LocalCluster
 
 # The times of the rules are divided by this. Scrapes and dashboards are as with `pegel monitor`.

@@ -7,7 +7,7 @@ import asyncio
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from pegel.runtime.network import Listener, RealNetwork
+from pegel.runtime.networks.network import Listener, RealNetwork
 
 
 class MemoryTransport(asyncio.Transport):

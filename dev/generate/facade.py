@@ -101,8 +101,8 @@ FACADES = (
     Facade(
         "sync/client.py", "Client", "client.AsyncClient", ("client.py",), "A client of one cluster",
         "from dataclasses import replace\n"
-        "from pegel.runtime.arguments import check_number\n"
-        "from pegel.runtime.sigterm import SIGTERM\n"
+        "from pegel.arguments.checks import check_number\n"
+        "from pegel.runtime.processes.sigterm import SIGTERM\n"
         "from pegel.sync.admin import Admin\n"
         "from pegel.sync.consumer import Consumer\n"
         "from pegel.addons.locks.sync.election import Election\n"
@@ -540,7 +540,7 @@ def generate(facade: Facade) -> str:
             "",
             _imports(facade),
             f"from pegel.{module} import {inner}{alias}",
-            "from pegel.runtime.arguments import created_by",
+            "from pegel.arguments.checks import created_by",
             "from pegel.sync.iterables import collected",
             "from pegel.sync.portal import Caller, Portal",
             facade.extra_imports,

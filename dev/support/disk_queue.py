@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from pegel.runtime.disk import DiskResult
+from pegel.runtime.disks.disk import DiskResult
 
 T = TypeVar("T")
 

@@ -26,8 +26,8 @@ from pegel.protocol.messages.api_versions import (
 )
 from pegel.protocol.messages.metadata import MetadataResponse
 from pegel.protocol.schema import Message
-from pegel.runtime.free_ports import Ports
-from pegel.runtime.network import Listener, Network, RealNetwork
+from pegel.runtime.networks.free_ports import Ports
+from pegel.runtime.networks.network import Listener, Network, RealNetwork
 
 # Empty fetches are answered after this delay, instead of the long one that clients request.
 _EMPTY_FETCH_WAIT = 0.01

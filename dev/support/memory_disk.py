@@ -14,14 +14,14 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from random import Random
 
-from pegel.runtime.disk import (
+from pegel.runtime.disks.disk import (
     Buffer,
     File,
     Lock,
     LockedError,
     check_small,
 )
-from pegel.runtime.sync_threads import SYNCS_AT_ONCE
+from pegel.runtime.disks.sync_threads import SYNCS_AT_ONCE
 
 # The calls that wait for the device, and how many flushes each needs by itself.
 FLUSHES = {"sync": 1, "sync_directory": 1, "write_file": 2}

@@ -45,8 +45,8 @@ from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel.runtime.free_ports import Ports
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.free_ports import Ports
+from pegel.runtime.networks.network import RealNetwork
 from pegel_broker.config.node_config import ListenerConfig, NodeConfig
 from pegel_broker.node.node import Node
 

@@ -28,7 +28,8 @@ def _is_incidental() -> bool:
     """
     files = (frame.f_code.co_filename for frame, _ in traceback.walk_stack(None))
     return any(
-        file.startswith("<frozen importlib") or file.endswith("runtime/portable_process.py")
+        file.startswith("<frozen importlib")
+        or file.endswith("runtime/processes/portable_process.py")
         for file in files
     )
 

@@ -23,7 +23,7 @@ from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.schema import Message
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager

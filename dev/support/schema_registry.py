@@ -12,7 +12,7 @@ from http.server import BaseHTTPRequestHandler
 from typing import Any
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from pegel.runtime.threaded_http import ThreadedHttpServer
+from pegel.runtime.networks.threaded_http import ThreadedHttpServer
 
 _TEXT = 'syntax = "proto3";\n// the text of a compiled schema\n'
 

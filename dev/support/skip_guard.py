@@ -20,7 +20,7 @@ _EXPECTED = (
     (r"interop/test_clients\.py", "needs brokers that may be killed"),
     (r"process/test_data_directories\.py", "/dev/fuse"),
     (r"process/test_lifecycle\.py", "nohup"),
-    (r"runtime/test_alarm\.py", "needs time namespaces"),
+    (r"scheduling/test_alarm\.py", "needs time namespaces"),
 )
 
 R = TypeVar("R", pytest.TestReport, pytest.CollectReport)

@@ -16,7 +16,7 @@ import pytest
 
 from dev.support.load import PATIENCE, Load
 from dev.support.tiers import marked
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel_bench.chaos.releases import LATEST, PACKAGES, RECENT, SERVER, Release, missing
 
 ROOT = Path(__file__).parents[2]

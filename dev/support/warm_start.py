@@ -34,8 +34,8 @@ _COMMANDS = [[sys.executable, "-m", module] for module in ("pegel", "pegel_bench
 # What commands import only after parsing their arguments.
 _LATE = (
     "pegel.client",
-    "pegel_tools.health.diagnosis",
-    "pegel_tools.health.explain",
+    "pegel_tools.health.collecting.examination",
+    "pegel_tools.health.wording.partitions",
     "pegel_tools.balance",
     "pegel_broker.config.server_properties",
     "pegel_broker.local_cluster.startup_barrier",

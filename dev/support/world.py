@@ -7,8 +7,8 @@ import random
 from dev.support.disk_queue import LoopDiskQueues
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.networks.network import RealNetwork
 
 
 def real_world(seed: int) -> World:

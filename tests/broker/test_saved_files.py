@@ -17,7 +17,7 @@ import pytest
 
 from dev.support.world import real_world
 from pegel.producer.lines import JsonLines, PlainLines, Split
-from pegel.runtime.parsing import properties_file
+from pegel.text.parsing import properties_file
 from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.network.authentication import read_users

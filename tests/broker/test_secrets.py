@@ -19,7 +19,7 @@ from dev.support.node import NodeUnderTest, running_node
 from pegel.admin.types import ConfigResourceType
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.sasl_authenticate import SaslAuthenticateRequest
-from pegel.runtime.parsing import properties_file
+from pegel.text.parsing import properties_file
 from pegel_broker.config.node_config import ListenerConfig, NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.handlers import registry

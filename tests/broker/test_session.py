@@ -11,7 +11,7 @@ from dev.support.disk_queue import LoopDiskQueues
 from dev.support.memory_disk import MemoryDisk
 from dev.support.replicas import LoopClock
 from pegel.runtime import World
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 from pegel_broker.membership.broker_lifecycle import BrokerSession
 from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
 from pegel_controller.metadata import MetadataImage, Record, encode_records

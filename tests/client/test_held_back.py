@@ -10,8 +10,9 @@ from pegel.admin.listings import why_unlisted
 from pegel.admin.types import HeldBack, ProducerDescription, TransactionDescription
 from pegel.protocol.messages.list_transactions import ListTransactionsResponse, TransactionState
 from pegel.types import TopicPartition
-from pegel_tools.health.explain import explain_held_back
-from pegel_tools.health.health import Health, hanging_problems
+from pegel_tools.health.judging.checks.groups import hanging_problems
+from pegel_tools.health.judging.problem import Health
+from pegel_tools.health.wording.partitions import explain_held_back
 
 HERE = TopicPartition("orders", 3)
 KNOWN = TransactionDescription("it's", "Ongoing", 7, 1, 60.0, 5_000, (HERE,), 2)

@@ -5,7 +5,7 @@ from contextlib import aclosing
 import pytest
 
 import pegel
-from pegel.runtime.integers import as_int, with_ints
+from pegel.arguments.integers import as_int, with_ints
 from tests.client.consumer.simulated import simulated
 from tests.client.producer.harness import connected
 from tests.client.sync.served import served

@@ -13,7 +13,7 @@ import pytest
 
 import pegel
 from dev.support.node import unhurried_node
-from pegel.runtime.parsing.addresses import write_address
+from pegel.text.parsing.addresses import write_address
 from tests.client.sync.served import served
 
 WHEN = datetime(2040, 1, 2, 3, 4, 5, tzinfo=UTC)

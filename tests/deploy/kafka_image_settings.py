@@ -16,7 +16,7 @@ import tempfile
 from pathlib import Path
 
 from dev.support.kafka_jars import CLASSPATH, fetch
-from pegel.runtime.parsing import properties_file
+from pegel.text.parsing import properties_file
 from tests.deploy.compose_file import FOLDER, SETTINGS, Service, services
 from tests.deploy.containers import Containers
 

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from pegel_deploy import before_stop
-from pegel_tools.health.diagnosis import Examination
-from pegel_tools.health.sparing import Sparing
+from pegel_tools.health.collecting.examination import Examination
+from pegel_tools.health.judging.sparing import Sparing
 
 SPARE = [Sparing(1, False, "another is needed"), Sparing(2, True)]
 NEEDED = [Sparing(1, True), Sparing(2, False, "writes would stop")]

@@ -63,7 +63,7 @@ def test_a_signal_during_a_finalizer_is_not_lost() -> None:
 def test_a_process_does_not_wait_for_a_name_server() -> None:
     program = """
 import socket
-from pegel.runtime.network import is_this_host
+from pegel.runtime.networks.network import is_this_host
 
 def silent(*_, **__):  # like the C library, it runs no handler of Python
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})

@@ -16,7 +16,7 @@ from cryptography import x509
 
 import pegel_deploy
 from dev.support.earlier_release import deploy_of
-from pegel.runtime.parsing import properties_file
+from pegel.text.parsing import properties_file
 from pegel_bench.chaos.lan import why_not
 from pegel_bench.chaos.releases import RELEASES, missing
 from pegel_broker.config.server_properties import node_config

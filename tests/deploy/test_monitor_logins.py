@@ -7,9 +7,9 @@ import pytest
 import yaml
 
 from dev.support.node import running_node
-from pegel.runtime.free_ports import Ports
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.networks.free_ports import Ports
 from pegel.testing import LocalCluster
+from pegel.text.parsing.addresses import write_address
 from pegel_deploy.monitor import command, configuration, discovery, logins, stack
 from pegel_deploy.monitor.processes import MonitorError, Processes, status_of
 

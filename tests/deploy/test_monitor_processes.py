@@ -6,7 +6,7 @@ import pytest
 
 from dev.support.node import free_port
 from dev.support.waiting import wait_until
-from pegel.runtime.free_ports import HOST
+from pegel.runtime.networks.free_ports import HOST
 from pegel_deploy.monitor import programs
 from pegel_deploy.monitor.processes import Processes, fetch
 

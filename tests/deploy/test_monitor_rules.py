@@ -8,7 +8,7 @@ import yaml
 from click.testing import CliRunner
 
 from dev.support.prometheus import alert_rules, tool
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel_deploy.monitor import built_in_rules, command, configuration, own_rules, programs
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
 from pegel_deploy.monitor.reloading import Prometheus, RuleWatcher

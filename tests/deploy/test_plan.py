@@ -21,8 +21,8 @@ from cryptography import x509
 
 import pegel
 from dev.support.waiting import wait_until
-from pegel.runtime.certificates import certificates_in
-from pegel.runtime.parsing import properties_file
+from pegel.runtime.tls.certificates import certificates_in
+from pegel.text.parsing import properties_file
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.security.certificate_authority import is_signed_by
 from pegel_deploy.authority import DROP_OLD, TRUST_NEW, USE_NEW

@@ -10,7 +10,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from dev.support.earlier_release import deploy_of
-from pegel.runtime.parsing import properties_file
+from pegel.text.parsing import properties_file
 from pegel_bench.chaos.releases import RELEASES, missing
 from pegel_deploy import hosts_folder
 from pegel_deploy.files import read

@@ -13,7 +13,7 @@ import pegel
 from dev.support.background import in_background
 from dev.support.writer import Record, Writer
 from pegel.metrics.clients import ClientCollector
-from pegel.runtime.threaded_http import ThreadedHttpServer
+from pegel.runtime.networks.threaded_http import ThreadedHttpServer
 
 TOPIC, PARTITIONS = "orders", 3
 

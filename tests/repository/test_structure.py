@@ -39,7 +39,7 @@ MAY_IMPORT = {
 # Modules next to the folders of a package: only those that users import, by their current or old
 # names.
 LOOSE = {
-    "pegel": {"client", "config", "errors", "pytest_plugin", "types"},
+    "pegel": {"client", "config", "errors", "formats", "pytest_plugin", "types"},
     "pegel_controller": set(),
     "pegel_broker": set(),
 }
@@ -61,7 +61,7 @@ ASSEMBLY = (
     "tools/pegel_tools/cli/monitoring/exporter.py",
     "tools/pegel_tools/cli/groups/command.py",
     "tools/pegel_tools/cli/topics/command.py",
-    "tools/pegel_tools/health/addon_checks.py",
+    "tools/pegel_tools/health/collecting/addon_checks.py",
     "broker/pegel_broker/local_cluster/",
     "broker/pegel_broker/node/",
 )
@@ -98,7 +98,7 @@ PURE_FOLDERS = [
     "controller/pegel_controller/control",
     "broker/pegel_broker/coordinator/group",
     "broker/pegel_broker/addons/queues/state",
-    "client/pegel/runtime/parsing",
+    "client/pegel/text/parsing",
     "tools/pegel_tools/addons/registry/core",
     "client/pegel/protocol/record_batch",
     "client/pegel/protocol/messages",
@@ -113,12 +113,12 @@ IMPURE_MODULES = {
 # The only places that use files, sockets and clocks: the interfaces, and the outermost shells that
 # start processes and use terminals.
 SEAM_FILES = {
-    "client/pegel/runtime/certificates.py",  # OpenSSL reads keys only from files
+    "client/pegel/runtime/tls/certificates.py",  # OpenSSL reads keys only from files
     "client/pegel/runtime/clock.py",
-    "client/pegel/runtime/disk.py",
-    "client/pegel/runtime/name_lookup.py",
-    "client/pegel/runtime/network.py",
-    "client/pegel/runtime/web.py",
+    "client/pegel/runtime/disks/disk.py",
+    "client/pegel/runtime/networks/name_lookup.py",
+    "client/pegel/runtime/networks/network.py",
+    "client/pegel/runtime/networks/web.py",
 }
 OUTERMOST = (
     "bench/",
@@ -137,11 +137,11 @@ OUTERMOST = (
     "tools/pegel_tools/addons/registry/formats/protoc.py",
     "tools/pegel_tools/addons/schemas/produce.py",
     "tools/pegel_tools/cli/",
-    "client/pegel/runtime/free_ports.py",
-    "client/pegel/runtime/portable_process.py",
-    "client/pegel/runtime/process_family.py",
-    "client/pegel/runtime/readiness.py",
-    "client/pegel/runtime/tether.py",
+    "client/pegel/runtime/networks/free_ports.py",
+    "client/pegel/runtime/processes/portable_process.py",
+    "client/pegel/runtime/processes/process_family.py",
+    "client/pegel/runtime/processes/readiness.py",
+    "client/pegel/runtime/processes/tether.py",
     "client/pegel/testing/",
     "deploy/",
 )
@@ -431,7 +431,7 @@ def test_only_the_interfaces_access_the_outside_world() -> None:
 
 def test_addresses_are_formatted_by_one_function() -> None:
     """``write_address`` knows that IPv6 addresses need brackets."""
-    there = SOURCES["pegel"] / "runtime" / "parsing" / "addresses.py"
+    there = SOURCES["pegel"] / "text" / "parsing" / "addresses.py"
     found = [p for root in SOURCES.values() for p in files(root) if "host}:{" in p.read_text()]
     assert found == [there]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from pegel.runtime.parsing.sizes import parse_rate
+from pegel.text.parsing.sizes import parse_rate
 
 _RECORDS = re.compile(r"([0-9]{1,15}(?:\.[0-9]{1,15})?|\.[0-9]{1,15})\s*([kKM]?)\s*(?:/\s*s)?")
 _BYTES = re.compile(r"[0-9.]+\s*(?:[kmgt]i?)?b\s*(?:/\s*s|ps)?", re.IGNORECASE)

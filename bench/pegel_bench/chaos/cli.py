@@ -10,7 +10,7 @@ from pathlib import Path
 
 import click
 
-from pegel.runtime.parsing.pairs import split_setting
+from pegel.text.parsing.pairs import split_setting
 from pegel_bench.shared.lines import progress_lines
 from pegel_bench.shared.options import INTERRUPTED, OutputFile, write_results
 from pegel_tools.cli.shared.options import once_each

@@ -12,7 +12,7 @@ import pegel
 from pegel.errors import PegelError
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.load.access import access
-from pegel_tools.health.diagnosis import Examination, examine
+from pegel_tools.health.collecting.examination import Examination, examine
 
 # Time for other nodes to take over from a vanished host, whose session expires after two seconds.
 GOES_ON_WITHIN = 6.0

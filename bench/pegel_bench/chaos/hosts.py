@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from pegel.runtime.own_programs import module_command
+from pegel.runtime.processes.own_programs import module_command
 from pegel.testing.cluster import (
     READY_TIMEOUT,
     ClusterError,

@@ -21,8 +21,8 @@ from pegel_bench.chaos.health_promise import ASK_TIMEOUT, Span, ask_health, take
 from pegel_bench.chaos.hosts import HostsCluster
 from pegel_bench.chaos.load import Load
 from pegel_bench.load.access import access
-from pegel_tools.health.health import Health, worst
-from pegel_tools.health.replication_advice import ONE_REPLICA
+from pegel_tools.health.judging.checks.replication_advice import ONE_REPLICA
+from pegel_tools.health.judging.problem import Health, worst
 
 # Seconds after a repair, or after sending if that is later.
 ACKNOWLEDGED_WITHIN = 2.0

@@ -6,8 +6,8 @@ from typing import Any
 
 import click
 
-from pegel.runtime.parsing.sizes import parse_size
-from pegel.runtime.parsing.times import parse_duration
+from pegel.text.parsing.sizes import parse_size
+from pegel.text.parsing.times import parse_duration
 from pegel_tools.cli.shared.value_types import Number, Typed, WholeNumber
 
 

@@ -16,7 +16,7 @@ from pegel.cluster.network.sasl import authenticate
 from pegel.protocol.codec import decode_response, encode_request
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.schema import Message
-from pegel.runtime.certificates import is_pem
+from pegel.runtime.tls.certificates import is_pem
 from pegel.security.credentials import Credentials, OAuthBearer, PasswordCredentials
 from pegel.security.tls import Tls
 from pegel_bench.load.encryption import encrypted, tls_settings

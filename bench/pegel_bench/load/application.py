@@ -22,7 +22,7 @@ from typing import cast
 import pegel
 from pegel.config import Compression
 from pegel.errors import CommitFailedError, PegelError
-from pegel.runtime.timeouts import end_tasks, time_limit
+from pegel.runtime.scheduling.timeouts import end_tasks, time_limit
 from pegel_bench.load import budget
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient

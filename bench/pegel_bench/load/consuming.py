@@ -13,7 +13,7 @@ from pegel.errors import PegelError, error_name
 from pegel.protocol.codec import decode_response
 from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.record_batch.batch import iter_batches
-from pegel.runtime.parsing.addresses import write_address
+from pegel.text.parsing.addresses import write_address
 from pegel_bench.load.access import access, of_librdkafka
 from pegel_bench.load.blocking_client import Address, BlockingClient, records_of
 from pegel_bench.load.control import Control

@@ -16,7 +16,7 @@ from pegel.config import Compression
 from pegel.errors import PegelError
 from pegel.producer.checks import record_sizes
 from pegel.producer.producer import Producer
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.budget import Allowance

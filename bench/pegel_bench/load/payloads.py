@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from pegel.errors import PegelError
-from pegel.runtime.untrusted_text import Utf8Stream
+from pegel.text.untrusted_text import Utf8Stream
 from pegel_tools.line_files import compression_of
 
 # The first line of indented JSON, and the filter with which jq prints one value in each line.

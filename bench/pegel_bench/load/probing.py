@@ -20,7 +20,7 @@ from pegel.protocol.messages.produce import PartitionProduceData, ProduceRequest
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
-from pegel.runtime.readiness import readable
+from pegel.runtime.processes.readiness import readable
 from pegel_bench.load.access import access, of_librdkafka
 from pegel_bench.load.blocking_client import Address, BlockingClient
 from pegel_bench.load.control import Control

@@ -16,7 +16,7 @@ import uvloop
 
 import pegel
 from pegel.errors import PegelError
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel.types import TopicPartition
 from pegel_bench.load.access import access
 from pegel_bench.load.control import Control

@@ -13,7 +13,7 @@ import uvloop
 import pegel
 from pegel.config import Compression
 from pegel.errors import PegelError
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.budget import Allowance

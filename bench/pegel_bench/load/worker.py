@@ -7,7 +7,7 @@ import signal
 import sys
 
 from pegel.errors import PegelError
-from pegel.runtime.file_limit import raise_limit
+from pegel.runtime.processes.file_limit import raise_limit
 from pegel_bench.load.control import Control
 from pegel_bench.load.spec import (
     ConsumeLoad,

@@ -24,7 +24,7 @@ from pegel.errors import PegelError
 from pegel.protocol.messages.share_fetch import ShareFetchRequest
 from pegel.protocol.record_batch import Record
 from pegel.protocol.schema import Message
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.testing.delivery import Place
 from pegel.testing.suite.messages.events import Acquire, Event, Exchange, Log, Settle
 from pegel.testing.suite.messages.shares import told

@@ -8,7 +8,7 @@ import time
 from contextlib import closing
 from pathlib import Path
 
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 
 _SAMPLES, _APPENDED_BYTES = 21, 4096
 

@@ -13,7 +13,7 @@ from prometheus_client.registry import Collector
 
 from pegel.metrics import Histogram, Metric, Reading
 from pegel.metrics.exposition import families
-from pegel.runtime.threaded_http import ThreadedHttpServer
+from pegel.runtime.networks.threaded_http import ThreadedHttpServer
 from pegel_bench.load.latencies import BUCKETS
 from pegel_bench.load.spec import ConsumeLoad, Load, WriteLoad
 from pegel_bench.report import declared as d

@@ -14,7 +14,7 @@ from typing import Any, TypeVar
 
 import pegel
 from pegel.errors import AuthorizationError, PegelError
-from pegel.runtime.secret_settings import without_secrets
+from pegel.text.secret_settings import without_secrets
 from pegel_bench.load import budget
 from pegel_bench.load.access import credentials
 from pegel_bench.load.blocking_client import BlockingClient

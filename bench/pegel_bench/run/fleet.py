@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import IO, Any
 
 from pegel.errors import PegelError
-from pegel.runtime.own_programs import module_command
+from pegel.runtime.processes.own_programs import module_command
 from pegel_bench.load.spec import Load, LoadResult, WriteLoad
 from pegel_bench.run.high_watermarks import HighWatermarks
 from pegel_bench.run.intervals import Progress, intervals

@@ -13,7 +13,7 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from pegel.runtime.parsing.ack_modes import parse_acks
+from pegel.text.parsing.ack_modes import parse_acks
 from pegel_tools.cli.shared.command_config import chosen_properties
 from pegel_tools.cli.shared.value_types import Number
 

@@ -18,7 +18,7 @@ from pegel.errors import (
     TransactionAbortedError,
     TransactionError,
 )
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.types import CommittedOffset, TopicPartition
 from pegel_bench.load.access import access
 from pegel_bench.load.workers import Workers, stop

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_bench.soak.run import UNITS, SoakResult
 
 

@@ -20,11 +20,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from pegel.errors import PegelError
-from pegel.runtime.failure_reasons import reasons_in
-from pegel.runtime.free_ports import Ports
-from pegel.runtime.tether import Tether
+from pegel.runtime.networks.free_ports import Ports
+from pegel.runtime.processes.tether import Tether
 from pegel.testing import ClusterError
 from pegel.testing.network import OUTSIDE, FaultyNetwork, Kind
+from pegel.text.failure_reasons import reasons_in
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.shared.errors import WrongOptionError
 from pegel_bench.shared.processes import run_to_end, signals_held

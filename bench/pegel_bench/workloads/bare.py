@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Iterator, Sequence
 
 from pegel.errors import PegelError
-from pegel.runtime.own_programs import module_command
+from pegel.runtime.processes.own_programs import module_command
 from pegel_bench.load.bare import connect
 from pegel_bench.shared.processes import signals_held
 

@@ -10,7 +10,7 @@ import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from pegel.runtime.own_programs import module_command
+from pegel.runtime.processes.own_programs import module_command
 from pegel_bench.load.spec import TOPIC_PREFIX, ProduceLoad
 from pegel_bench.load.topic_churn import TopicChurn
 from pegel_bench.results.result import Row

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from pegel.runtime.parsing.addresses import is_loopback, write_address
+from pegel.text.parsing.addresses import is_loopback, write_address
 from pegel_broker.config.node_config import (
     CONTROLLER_PREFIX,
     ROLE_BROKER,

@@ -8,10 +8,10 @@ from dataclasses import dataclass, field
 from importlib.util import find_spec
 
 from pegel.runtime.clock import CLOCK_DRIFT
-from pegel.runtime.parsing import addresses
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.parsing.settings import without_unit
-from pegel.runtime.web import wrong_url
+from pegel.runtime.networks.web import wrong_url
+from pegel.text.parsing import addresses
+from pegel.text.parsing.addresses import write_address
+from pegel.text.parsing.settings import without_unit
 from pegel_broker.config.memory_limit import capacity_of
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.config.topic_notation import TOPICS_KEY, NotationError, parse_topics

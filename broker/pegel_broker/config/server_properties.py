@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from pegel.runtime.parsing.addresses import is_everywhere
+from pegel.text.parsing.addresses import is_everywhere
 from pegel_broker.config.node_config import (
     ALL_MECHANISMS,
     CONTROLLER_PREFIX,

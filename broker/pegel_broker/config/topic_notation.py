@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from types import MappingProxyType
 
-from pegel.runtime.parsing.settings import without_unit
+from pegel.text.parsing.settings import without_unit
 from pegel_controller.config import TOPIC_CONFIGS, InvalidConfigError, validate_topic_configs
 from pegel_controller.config.changes import meant_topic_setting
 from pegel_controller.control.options import ControllerOptions

@@ -13,8 +13,8 @@ from pegel.cluster.network.pool import ask
 from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.protocol.schema import Message
 from pegel.runtime import World
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import span
 from pegel_broker.replication.peer_link import PeerLink
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 

@@ -18,7 +18,7 @@ from pegel.protocol.messages.add_partitions_to_txn import (
     AddPartitionsToTxnTopic,
     AddPartitionsToTxnTransaction,
 )
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel.types import TopicPartition
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager

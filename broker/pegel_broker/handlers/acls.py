@@ -27,8 +27,8 @@ from pegel.protocol.messages.describe_acls import (
     DescribeAclsResponse,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.log_events import Event
-from pegel.runtime.steps import Steps
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.steps import Steps
 from pegel.security.acl.rules import Filter, Rule, problem_of_filter
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.registry import handles

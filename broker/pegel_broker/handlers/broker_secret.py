@@ -14,7 +14,7 @@ import logging
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
-from pegel.runtime.log_events import Event
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.handlers.forwarding import without_holding_up
 from pegel_broker.handlers.request import Request
 from pegel_controller.metadata.records import SecretRenewal

@@ -18,7 +18,7 @@ from pegel.protocol.messages.describe_configs import (
     DescribeConfigsSynonym,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.handlers import loggers
 from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.forwarding import ask

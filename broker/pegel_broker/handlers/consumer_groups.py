@@ -19,7 +19,7 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
     ConsumerGroupHeartbeatResponse,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel.security.acl.rules import Operation, Resource
 from pegel_broker.coordinator.feature_levels import consumer_groups_offered
 from pegel_broker.coordinator.group.consumer.group import ConsumerGroup

@@ -10,8 +10,8 @@ from pegel.protocol.messages.delete_records import (
     DeleteRecordsResponse,
     DeleteRecordsTopicResult,
 )
-from pegel.runtime.steps import listed
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import listed
+from pegel.runtime.scheduling.turns import completed
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import WRITE_COST

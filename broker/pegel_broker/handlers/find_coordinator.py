@@ -15,9 +15,9 @@ from pegel.protocol.messages.find_coordinator import (
     FindCoordinatorResponse,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps, listed
-from pegel.runtime.timeouts import shielded
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import Steps, listed
+from pegel.runtime.scheduling.timeouts import shielded
+from pegel.runtime.scheduling.turns import completed
 from pegel_broker.coordinator.manager import internal_topic
 from pegel_broker.coordinator.runtime.kinds import FOR_CLIENTS, TRANSACTIONS, CoordinatorKind
 from pegel_broker.coordinator.transaction.level import transactions_offered

@@ -13,7 +13,7 @@ from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
-from pegel.runtime.timeouts import expire_in, time_limit
+from pegel.runtime.scheduling.timeouts import expire_in, time_limit
 from pegel_broker.handlers.request import Request
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.channel import ControllerUnavailableError

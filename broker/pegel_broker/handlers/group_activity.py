@@ -13,7 +13,7 @@ from pegel.protocol.messages.describe_group_activity import (
     TopicActivity,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.coordinator.group.offsets import CommittedOffset
 from pegel_broker.coordinator.group.registry import is_of_addon
 from pegel_broker.coordinator.group.sessions import MemberConnections, Session

@@ -21,7 +21,7 @@ from pegel.protocol.messages.describe_groups import (
 )
 from pegel.protocol.messages.list_groups import ListedGroup, ListGroupsRequest, ListGroupsResponse
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
 from pegel_broker.coordinator.group.classic.states import State
 from pegel_broker.coordinator.group.registry import Group, state_of, type_of

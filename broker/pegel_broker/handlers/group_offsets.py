@@ -39,8 +39,8 @@ from pegel.protocol.messages.offset_fetch import (
 )
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitRequest
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps, listed
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import Steps, listed
+from pegel.runtime.scheduling.turns import completed
 from pegel_broker.coordinator.group.consumer.offsets import may_fetch
 from pegel_broker.coordinator.group.offsets import NO_EXPIRY, CommittedOffset
 from pegel_broker.coordinator.group.records import OffsetCommitValue

@@ -13,7 +13,7 @@ from pegel.protocol.messages.describe_levels import (
     DescribeLevelsResponse,
     LogPosition,
 )
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.turns import stepwise

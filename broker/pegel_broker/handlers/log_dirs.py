@@ -16,8 +16,8 @@ from pegel.protocol.messages.describe_log_dirs import (
     DescribeLogDirsResult,
     DescribeLogDirsTopic,
 )
-from pegel.runtime.steps import Steps
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import Steps
+from pegel.runtime.scheduling.turns import completed
 from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.request import Request

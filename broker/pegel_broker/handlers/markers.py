@@ -21,7 +21,7 @@ from pegel.protocol.messages.write_txn_markers import (
 )
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.coordinator.lost_ends.receipts import Receipt, receipt_key
 from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles

@@ -29,8 +29,8 @@ from pegel.protocol.messages.metadata import (
     MetadataResponseTopic,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import Steps
+from pegel.runtime.scheduling.turns import completed
 from pegel_broker.config.topic_notation import TOPICS_KEY, parse_topics
 from pegel_broker.coordinator.manager import internal_topic
 from pegel_broker.handlers.context import Broker

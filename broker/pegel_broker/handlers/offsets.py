@@ -19,7 +19,7 @@ from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderEpochResponse,
     OffsetForLeaderTopicResult,
 )
-from pegel.runtime.steps import ELEMENTS_PER_TURN
+from pegel.runtime.scheduling.steps import ELEMENTS_PER_TURN
 from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.request import Request

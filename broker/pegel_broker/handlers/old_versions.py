@@ -22,8 +22,8 @@ from pegel.protocol.messages.list_offsets import (
     ListOffsetsTopicResponse,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import Steps
+from pegel.runtime.scheduling.turns import completed
 from pegel_broker.handlers.request import Answer, Handler, M, Request
 from pegel_broker.replication.leader.list_offsets import EARLIEST, LATEST
 from pegel_controller.config import ConfigSource

@@ -13,7 +13,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import PartitionProduceData, ProduceRequest
 from pegel.protocol.record_batch.batch import HEADER_SIZE, MAGIC, MAGIC_AT, read_header
 from pegel.protocol.record_batch.compression import Codec
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.coordinator.transaction.level import transactions_offered
 from pegel_broker.coordinator.transaction_verification import TransactionalProducer
 from pegel_broker.handlers.find_coordinator import NO_TRANSACTIONS

@@ -26,8 +26,8 @@ from pegel.protocol.messages.elect_leaders import (
     PartitionResult,
     ReplicaElectionResult,
 )
-from pegel.runtime.steps import listed
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import listed
+from pegel.runtime.scheduling.turns import completed
 from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.forwarding import ask
 from pegel_broker.handlers.quota_client import quota_client

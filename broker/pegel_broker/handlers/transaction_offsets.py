@@ -17,7 +17,7 @@ from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitResponsePartition,
     TxnOffsetCommitResponseTopic,
 )
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.coordinator.group.shard import OffsetToCommit
 from pegel_broker.coordinator.runtime.kinds import GROUPS
 from pegel_broker.coordinator.transaction.level import transactions_offered

@@ -33,7 +33,7 @@ from pegel.protocol.messages.list_transactions import TransactionState as Listed
 from pegel.protocol.pre_encoded import StreamedRows
 from pegel.protocol.schema import Message
 from pegel.runtime import World
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.coordinator.regex import Pattern, PatternError
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
 from pegel_broker.coordinator.transaction.level import transactions_offered

@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps
-from pegel.runtime.turns import after_pause, take_turn
+from pegel.runtime.scheduling.steps import Steps
+from pegel.runtime.scheduling.turns import after_pause, take_turn
 from pegel_broker.handlers.request import Answer, Handler, M, Request
 
 # What handlers yield for work that takes longer than one element of ``Steps``.

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.free_ports import HOST, Ports
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.networks.free_ports import HOST, Ports
+from pegel.text.parsing.addresses import write_address
 from pegel_broker.local_cluster.certificate_authority import certify
 from pegel_broker.local_cluster.exit_reason import last_logged_reason
 from pegel_broker.local_cluster.kept_settings import with_kept_settings
@@ -80,8 +80,8 @@ def add(
     pegel cluster add                  one more broker
     pegel cluster add --arbiter        one more vote
     """
-    from pegel.runtime.log_events import set_up_logging
-    from pegel.runtime.parsing import properties_file
+    from pegel.runtime.logging.log_events import set_up_logging
+    from pegel.text.parsing import properties_file
     from pegel_broker.config.node_config import NodeConfigError
     from pegel_broker.node.configuration import checked_config
     from pegel_broker.node.run import run_node

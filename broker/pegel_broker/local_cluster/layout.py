@@ -12,13 +12,13 @@ from pathlib import Path
 
 import click
 
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.disk_retry import lacks_room
-from pegel.runtime.free_ports import HOST, RANGE, Ports
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.plurals import counted
-from pegel.runtime.secret_settings import holds_secret
-from pegel.runtime.untrusted_text import decode_text
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.disks.retry import lacks_room
+from pegel.runtime.networks.free_ports import HOST, RANGE, Ports
+from pegel.text.parsing.addresses import write_address
+from pegel.text.plurals import counted
+from pegel.text.secret_settings import holds_secret
+from pegel.text.untrusted_text import decode_text
 from pegel_broker.local_cluster.raft_files import has_entries, was_heard_of
 from pegel_broker.membership.local_nodes import joined_controllers, removed_brokers
 from pegel_tools.cli.shared.directory_lock import NODE_LOCK, holder, last_holder
@@ -201,7 +201,7 @@ class Layout:
 
         ``joins``: a controller that must not vote until the others know it.
         """
-        from pegel.runtime.parsing import properties_file
+        from pegel.text.parsing import properties_file
         from pegel_broker.config.node_config import ALL_MECHANISMS, PROTOCOLS, TOKENS_KEY
         from pegel_broker.node.server_command import key_and_value
         from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
@@ -262,7 +262,7 @@ class Layout:
 
 def settings_before(directory: Path, layout: Layout) -> list[dict[str, str]]:
     """The settings in each node's properties file of the last start; empty if there was none."""
-    from pegel.runtime.parsing import properties_file
+    from pegel.text.parsing import properties_file
 
     found = []
     for node_id in sorted(layout.nodes):  # some files may be missing

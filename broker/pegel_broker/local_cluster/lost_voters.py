@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_broker.local_cluster.layout import Layout
 from pegel_broker.local_cluster.raft_files import read_raft
 

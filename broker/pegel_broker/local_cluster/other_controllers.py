@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Mapping
 
 from pegel.runtime import World
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.runtime.version import current_version
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.node.run import real_world

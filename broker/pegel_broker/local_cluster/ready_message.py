@@ -6,8 +6,8 @@ import shlex
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 
-from pegel.runtime.free_ports import HOST
-from pegel.runtime.plurals import counted
+from pegel.runtime.networks.free_ports import HOST
+from pegel.text.plurals import counted
 from pegel_broker.local_cluster.layout import (
     ADMIN,
     ARBITER,

@@ -12,8 +12,8 @@ from random import SystemRandom
 import click
 
 from pegel.runtime.clock import RealClock
-from pegel.runtime.disk import File, LockedError, RealDisk, RealFile
-from pegel.runtime.parsing import properties_file
+from pegel.runtime.disks.disk import File, LockedError, RealDisk, RealFile
+from pegel.text.parsing import properties_file
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
 from pegel_broker.membership.known_controllers import CONFIGURED_FILE, read_controllers

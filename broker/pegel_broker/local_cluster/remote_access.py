@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.parsing.addresses import is_loopback
+from pegel.text.parsing.addresses import is_loopback
 from pegel_broker.local_cluster.layout import EVERYWHERE, REMOTE, Layout
 
 if TYPE_CHECKING:

@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 import click
 
-from pegel.runtime.disk import Lock
-from pegel.runtime.free_ports import Ports
-from pegel.runtime.plurals import span
-from pegel.runtime.readiness import readable
+from pegel.runtime.disks.disk import Lock
+from pegel.runtime.networks.free_ports import Ports
+from pegel.runtime.processes.readiness import readable
+from pegel.text.plurals import span
 from pegel_broker.extension.cluster_page import (
     ClusterContext,
     ClusterPage,
@@ -190,7 +190,7 @@ class Supervisor:
         """Runs in the child process; never returns."""
         code, config = 1, self._configs[node_id]
         try:
-            from pegel.runtime.log_events import set_up_logging
+            from pegel.runtime.logging.log_events import set_up_logging
             from pegel_broker.local_cluster.startup_barrier import wait_for_brokers
             from pegel_broker.node.declared_topics import differences
             from pegel_broker.node.node import Node
@@ -387,7 +387,7 @@ class Supervisor:
 
     def _prepare_page_process(self) -> None:
         """Runs in the page's process: closes what it has inherited, and opens its log."""
-        from pegel.runtime.log_events import set_up_logging
+        from pegel.runtime.logging.log_events import set_up_logging
 
         for number in self._lifeline:
             os.close(number)

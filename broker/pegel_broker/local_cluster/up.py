@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.free_ports import Ports
-from pegel.runtime.plurals import counted
+from pegel.runtime.networks.free_ports import Ports
+from pegel.text.plurals import counted
 from pegel_broker.addons.registry.process import ClusterAccess, RegistryProcess, reserve_port
 from pegel_broker.local_cluster.certificate_authority import certify, make_authority
 from pegel_broker.local_cluster.kept_settings import with_kept_settings
@@ -205,7 +205,7 @@ def up(
 
         pegel server --config DATA_DIR/node-N/server.properties
     """
-    from pegel.runtime.parsing import properties_file
+    from pegel.text.parsing import properties_file
     from pegel_broker.addons.page.registry_settings import registry_settings, with_registry
     from pegel_broker.config.memory_limit import note_shared_memory
     from pegel_broker.config.node_config import NodeConfigError

@@ -10,8 +10,8 @@ import uuid
 from collections.abc import Iterable, Mapping
 
 from pegel.runtime.checksum import crc32c
-from pegel.runtime.parsing import properties_file
-from pegel.runtime.untrusted_text import decode_text
+from pegel.text.parsing import properties_file
+from pegel.text.untrusted_text import decode_text
 
 RECOVERY_POINT_FILE = "recovery-point-offset-checkpoint"
 HIGH_WATERMARK_FILE = "replication-offset-checkpoint"

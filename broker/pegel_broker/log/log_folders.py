@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log import checkpoint_files as files
 
 _NAMES = (

@@ -5,7 +5,7 @@ from __future__ import annotations
 import resource
 from dataclasses import dataclass
 
-from pegel.runtime.file_limit import ANY_NUMBER
+from pegel.runtime.processes.file_limit import ANY_NUMBER
 
 # The node reserves half of the open-file limit for its own files, up to this maximum.
 OWN_FILES_MAX = 20_000

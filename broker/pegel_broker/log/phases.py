@@ -17,10 +17,10 @@ from functools import partial
 from itertools import islice
 from typing import Generic, Protocol, TypeVar
 
-from pegel.runtime.callbacks import ignore
-from pegel.runtime.disk import Disk
-from pegel.runtime.disk_progress import progress_reporter
-from pegel.runtime.disk_retry import is_temporary
+from pegel.runtime.disks.disk import Disk
+from pegel.runtime.disks.progress import progress_reporter
+from pegel.runtime.disks.retry import is_temporary
+from pegel.runtime.scheduling.callbacks import ignore
 
 T = TypeVar("T")
 

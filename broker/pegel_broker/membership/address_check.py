@@ -15,8 +15,8 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from pegel.runtime import Network
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.parsing.addresses import write_address
 from pegel_controller.rpc.node_messages import AddressCheck
 
 ATTEMPTS = 3

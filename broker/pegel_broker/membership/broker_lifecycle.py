@@ -13,9 +13,9 @@ from dataclasses import replace
 from pegel.errors import error_name
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
-from pegel.runtime.log_events import Event, LogLimit
-from pegel.runtime.ticks import next_tick
-from pegel.runtime.timeouts import BroadcastEvent, end_tasks, time_limit
+from pegel.runtime.logging.log_events import Event, LogLimit
+from pegel.runtime.scheduling.ticks import next_tick
+from pegel.runtime.scheduling.timeouts import BroadcastEvent, end_tasks, time_limit
 from pegel_broker.membership.load_meter import LoadMeter
 from pegel_broker.membership.session_hooks import BrokerStatus, SessionListener
 from pegel_controller.control.heartbeat_gaps import SILENCE_MAX

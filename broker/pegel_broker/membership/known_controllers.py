@@ -13,8 +13,8 @@ import json
 import zlib
 from collections.abc import Mapping
 
-from pegel.runtime.disk import Disk
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.disks.disk import Disk
+from pegel.text.parsing.addresses import write_address
 
 FILE = "controllers.json"
 # The controllers in the node's settings. Only `pegel cluster quorum recover` reads this file: in a

@@ -15,7 +15,7 @@ from pegel.errors import PegelError
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
 from pegel.protocol.schema import Message
 from pegel.runtime.clock import Clock
-from pegel.runtime.ticks import next_tick
+from pegel.runtime.scheduling.ticks import next_tick
 from pegel.runtime.version import NUMBER
 
 INTERVAL = 1.0

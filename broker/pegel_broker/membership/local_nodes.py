@@ -7,7 +7,7 @@ from pathlib import Path
 
 import click
 
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_broker.membership import known_controllers, removed_brokers_file
 
 # Properties that only brokers have, and not nodes that are only controllers.

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.log_folders import has_logs
 from pegel_controller.metadata.log_id import is_damaged
 

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from uuid import UUID
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 
 FILE = "incarnations.json"
 # Earlier ones are needed only if the controllers were restored from an old copy themselves.

@@ -10,7 +10,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 
 if TYPE_CHECKING:
     from pegel_controller.metadata import MetadataDelta

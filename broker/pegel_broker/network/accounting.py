@@ -24,7 +24,7 @@ from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.messages.share_fetch import ShareFetchRequest
 from pegel.protocol.schema import Message
-from pegel.runtime.log_events import Event, LogLimit
+from pegel.runtime.logging.log_events import Event, LogLimit
 from pegel_broker.handlers.fetched_topics import topics_of
 from pegel_broker.handlers.registry import advertised
 from pegel_broker.log.stats import ApiStats

@@ -7,8 +7,7 @@ import logging
 from collections.abc import Sequence
 
 from pegel.runtime import World
-from pegel.runtime.threads import in_thread
-from pegel.runtime.untrusted_text import decode_text
+from pegel.runtime.processes.threads import in_thread
 from pegel.security.password_file import UserLine, parse_users
 from pegel.security.scram import (
     MIN_ITERATIONS,
@@ -17,6 +16,7 @@ from pegel.security.scram import (
     derive_keys,
     salt_password,
 )
+from pegel.text.untrusted_text import decode_text
 from pegel_broker.config.node_config import ROLE_BROKER, NodeConfig, NodeConfigError
 from pegel_broker.handlers.context import Broker
 from pegel_broker.security.sasl.sasl import Users

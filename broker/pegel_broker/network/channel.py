@@ -11,7 +11,7 @@ from functools import partial
 from pegel.metrics.listener import ListenerCounters
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.schema import Buffer
-from pegel.runtime.network import name_of_peer
+from pegel.runtime.networks.network import name_of_peer
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.context import Broker
 from pegel_broker.network.accounting import Accounting, Sender

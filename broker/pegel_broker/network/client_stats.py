@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 
-from pegel.runtime.untrusted_text import visible
+from pegel.text.untrusted_text import visible
 from pegel_broker.config.principal import ANONYMOUS
 
 # Clients without a connection that are remembered, because a refused client keeps reconnecting.

@@ -12,9 +12,9 @@ from math import inf
 
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime import Network, World
-from pegel.runtime.network import Listener
-from pegel.runtime.plurals import counted
+from pegel.runtime.networks.network import Listener
 from pegel.security.acl.hosts import canonical
+from pegel.text.plurals import counted
 from pegel_broker.handlers.context import Broker
 from pegel_broker.network.accounting import Accounting
 from pegel_broker.network.channel import ListenerState, Pause

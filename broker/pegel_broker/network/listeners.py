@@ -8,8 +8,8 @@ from collections.abc import Callable, Sequence
 from functools import partial
 
 from pegel.runtime import World
-from pegel.runtime.parsing.addresses import is_everywhere
 from pegel.security.x509 import distinguished_name
+from pegel.text.parsing.addresses import is_everywhere
 from pegel_broker.config.node_config import ListenerConfig, NodeConfig
 from pegel_broker.config.principal import principal_of_user
 from pegel_broker.handlers.context import Broker

@@ -16,7 +16,7 @@ from typing import Any, Generic, Protocol, TypeVar
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
 from pegel.protocol.schema import Message
-from pegel.runtime.log_events import Event
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.handlers.fetched_topics import topics_of
 from pegel_broker.handlers.quota_client import client_id_of, is_exempt, quota_user
 from pegel_broker.handlers.request import Answer, Handler, Request

@@ -14,9 +14,9 @@ from functools import cached_property, partial
 
 from pegel.protocol.schema import Message
 from pegel.runtime import World
-from pegel.runtime.log_events import Event
-from pegel.runtime.parsing.addresses import is_loopback, write_address
-from pegel.runtime.ticks import TICK
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.ticks import TICK
+from pegel.text.parsing.addresses import is_loopback, write_address
 from pegel_broker.config.node_config import ListenerConfig, NodeConfigError
 from pegel_broker.coordinator.feature_levels import supported_features
 from pegel_broker.coordinator.group.options import GroupOptions

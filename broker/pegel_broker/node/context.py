@@ -7,7 +7,7 @@ import logging
 from collections.abc import Callable, Coroutine, Sequence
 
 from pegel.runtime import World
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.extension.addon import AddOn
 from pegel_broker.log.open_files import OpenFiles

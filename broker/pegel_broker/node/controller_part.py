@@ -5,8 +5,8 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 
-from pegel.runtime.log_events import Event
-from pegel.runtime.parsing.addresses import is_loopback, write_address
+from pegel.runtime.logging.log_events import Event
+from pegel.text.parsing.addresses import is_loopback, write_address
 from pegel_broker.config.logins import SECRET_FILE, authenticates_nodes, is_exposed_unnoticed
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.node.context import NodeContext

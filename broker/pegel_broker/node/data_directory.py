@@ -6,7 +6,7 @@ import logging
 import uuid
 
 from pegel.runtime import World
-from pegel.runtime.disk import LockedError
+from pegel.runtime.disks.disk import LockedError
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.checkpoint_files import (
     JOURNAL_FILES,

@@ -16,7 +16,7 @@ import logging
 from collections.abc import Iterator
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_broker.config.node_config import ROLE_CONTROLLER, NodeConfig, NodeConfigError
 from pegel_broker.config.topic_notation import DEFAULT
 from pegel_broker.handlers.context import Broker

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from random import Random
 
 from pegel.runtime.clock import Clock
-from pegel.runtime.ticks import TICK, next_tick
+from pegel.runtime.scheduling.ticks import TICK, next_tick
 from pegel_broker.log.free_memory import return_free_memory
 
 # A topic with a thousand partitions creates about 100,000 objects that stay. With Python's default

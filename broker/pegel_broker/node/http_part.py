@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 
 from pegel.metrics.http import HttpServer
 from pegel.metrics.listener import ListenerCounters
-from pegel.runtime.parsing.addresses import is_loopback, write_address
+from pegel.text.parsing.addresses import is_loopback, write_address
 from pegel_broker.extension.addon import AddOnSite, SiteContext
 from pegel_broker.monitoring.http.access import open_to_all
 from pegel_broker.monitoring.http.authenticator import new_authenticator

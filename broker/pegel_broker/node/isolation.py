@@ -19,7 +19,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from pegel.runtime import World
-from pegel.runtime.network import Listener, Network, P
+from pegel.runtime.networks.network import Listener, Network, P
 
 CUT, JOIN = signal.SIGUSR1, signal.SIGUSR2
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.segments.segment import read_if_there
 
 BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id"

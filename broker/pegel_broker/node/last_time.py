@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.membership.cluster_clock import SavedTime
 
 FILE = "last-time"

@@ -6,8 +6,8 @@ import logging
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from pegel.runtime.certificates import PemError
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.tls.certificates import PemError
+from pegel.text.parsing.addresses import write_address
 from pegel_broker.config.node_config import CONTROLLER_PREFIX, NodeConfig
 from pegel_broker.node.errors import NodeError
 from pegel_broker.security.tls import NodeTls, describe

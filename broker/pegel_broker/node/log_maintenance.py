@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial
 
-from pegel.runtime.log_events import Event
-from pegel.runtime.timeouts import BroadcastEvent
-from pegel.runtime.turns import completed
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.timeouts import BroadcastEvent
+from pegel.runtime.scheduling.turns import completed
 from pegel_broker.handlers.context import Broker
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.expiry import time_that_frees

@@ -11,9 +11,9 @@ import logging
 import re
 from collections.abc import Mapping
 
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.network import is_this_host
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.networks.network import is_this_host
+from pegel.text.parsing.addresses import write_address
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.config.server_properties import BOOTSTRAP, CONTROLLERS
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from pegel.runtime import World
-from pegel.runtime.certificates import PemError
+from pegel.runtime.tls.certificates import PemError
 from pegel_broker.config.node_config import CONTROLLER_PREFIX, NodeConfig, NodeConfigError
 from pegel_broker.monitoring.http.authenticator import listed_tokens
 from pegel_broker.network.authentication import USERS_FILE_KEY, read_users

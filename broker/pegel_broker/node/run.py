@@ -17,12 +17,12 @@ from pathlib import Path
 from pegel.protocol.build import BUILD
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel.runtime.disk import RealDisk, ThreadDiskQueue
-from pegel.runtime.file_limit import raise_limit
-from pegel.runtime.log_events import Event, logs_to_file
-from pegel.runtime.network import RealNetwork
-from pegel.runtime.plurals import counted
+from pegel.runtime.disks.disk import RealDisk, ThreadDiskQueue
+from pegel.runtime.logging.log_events import Event, logs_to_file
+from pegel.runtime.networks.network import RealNetwork
+from pegel.runtime.processes.file_limit import raise_limit
 from pegel.runtime.version import current_version
+from pegel.text.plurals import counted
 from pegel_broker.config.memory_limit import (
     budgets_within,
     memory_limit,

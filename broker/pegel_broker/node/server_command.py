@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.disk import skip_syncs
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.parsing.pairs import split_setting
-from pegel.runtime.untrusted_text import decode_text
+from pegel.runtime.disks.disk import skip_syncs
+from pegel.text.parsing.addresses import write_address
+from pegel.text.parsing.pairs import split_setting
+from pegel.text.untrusted_text import decode_text
 from pegel_tools.cli.shared.setting_values import plain_number
 
 if TYPE_CHECKING:
@@ -187,7 +187,7 @@ def server(
 
     To run three nodes on one machine, use `pegel up`.
     """
-    from pegel.runtime.log_events import set_up_logging
+    from pegel.runtime.logging.log_events import set_up_logging
     from pegel_broker.node.preflight import file_problems
     from pegel_broker.node.run import real_world, run_node
     from pegel_broker.node.service_manager import service_manager
@@ -250,8 +250,8 @@ def read_config(
     Raises:
         click.UsageError: the file cannot be read, or the configuration is invalid.
     """
-    from pegel.runtime.disk import RealDisk
-    from pegel.runtime.parsing import properties_file
+    from pegel.runtime.disks.disk import RealDisk
+    from pegel.text.parsing import properties_file
     from pegel_broker.config.node_config import NodeConfigError
     from pegel_broker.membership.known_controllers import with_own_address
     from pegel_broker.membership.local_nodes import advice_on_missing_file, as_still_known

@@ -9,8 +9,8 @@ from dataclasses import replace
 from functools import partial
 from uuid import UUID
 
-from pegel.runtime.disk_retry import lacks_room
-from pegel.runtime.log_events import Event
+from pegel.runtime.disks.retry import lacks_room
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.membership import past_incarnations
 from pegel_broker.membership.cluster_clock import ClusterClock

@@ -9,7 +9,7 @@ from pegel.cluster.network.backoff import Backoff
 from pegel.cluster.network.connection import BrokerIdentity, Connection
 from pegel.errors import ConnectionFailedError, PegelError, RequestTimeoutError
 from pegel.runtime import Network, World
-from pegel.runtime.timeouts import retrieve
+from pegel.runtime.scheduling.timeouts import retrieve
 from pegel_broker.security.sasl.sasl import BrokerCredentials
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.rpc.dialing import GIVE_UP_AFTER, NoAnswerError, dial

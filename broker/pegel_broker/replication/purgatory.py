@@ -9,7 +9,7 @@ from heapq import heappop, heappush
 from typing import ClassVar
 
 from pegel.protocol.mypyc_support import mypyc_attr
-from pegel.runtime.alarm import Alarm
+from pegel.runtime.scheduling.alarm import Alarm
 
 # The deadlines of finished operations are removed from the heap once there are more than this many
 # of them and they also outnumber the operations that are still waiting.

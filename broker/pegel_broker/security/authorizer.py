@@ -6,7 +6,7 @@ import logging
 from collections import Counter
 from collections.abc import Callable, Mapping
 
-from pegel.runtime.log_events import Event
+from pegel.runtime.logging.log_events import Event
 from pegel.security.acl.authorizer import Authorizer
 from pegel.security.acl.rules import (
     CLUSTER_NAME,

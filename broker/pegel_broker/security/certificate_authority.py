@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
 from typing import TYPE_CHECKING
 
-from pegel.runtime.certificates import certificates_in
+from pegel.runtime.tls.certificates import certificates_in
 from pegel.security.x509 import read_certificate
 
 if TYPE_CHECKING:

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from functools import partial
 
 from pegel.runtime import World
-from pegel.runtime.threads import in_thread
-from pegel.runtime.untrusted_text import decode_text
+from pegel.runtime.processes.threads import in_thread
 from pegel.security.revocation import load_settled, remaining_lines
+from pegel.text.untrusted_text import decode_text
 from pegel_broker.config.logins import SECRET_FILE, SECRET_REQUIRED
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_controller.rpc.proof import NONCE_BYTES, NodeSecrets, parse_secrets

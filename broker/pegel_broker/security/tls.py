@@ -16,7 +16,9 @@ from weakref import WeakKeyDictionary
 
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime import Network, World
-from pegel.runtime.certificates import (
+from pegel.runtime.networks.network import Listener
+from pegel.runtime.processes.threads import in_thread
+from pegel.runtime.tls.certificates import (
     NoPemError,
     PemError,
     certificates_in,
@@ -24,16 +26,14 @@ from pegel.runtime.certificates import (
     present,
     trust,
 )
-from pegel.runtime.encryption import NODE_PROTOCOL, EncryptedNetwork, EncryptedTransport
-from pegel.runtime.handshakes import Cause, HandshakeError
-from pegel.runtime.network import Listener
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.plurals import counted
-from pegel.runtime.threads import in_thread
+from pegel.runtime.tls.encryption import NODE_PROTOCOL, EncryptedNetwork, EncryptedTransport
+from pegel.runtime.tls.handshakes import Cause, HandshakeError
 from pegel.security.keystores import read_store, remaining_trust
 from pegel.security.revocation import load_settled
 from pegel.security.tls import connecting_context
 from pegel.security.x509 import Certificate, first_to_expire, read_der
+from pegel.text.parsing.addresses import write_address
+from pegel.text.plurals import counted
 from pegel_broker.config.node_config import CONTROLLER_PREFIX
 from pegel_controller.config import Value
 

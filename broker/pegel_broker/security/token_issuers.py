@@ -6,7 +6,7 @@ from functools import partial
 from urllib.parse import unquote, urlsplit
 
 from pegel.runtime import World
-from pegel.runtime.web import fetch
+from pegel.runtime.networks.web import fetch
 from pegel.security.revocation import GONE
 from pegel_broker.config.node_config import KEYS_URL, NodeConfig
 from pegel_broker.security.sasl.issuer import Issuer

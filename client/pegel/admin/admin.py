@@ -47,6 +47,7 @@ from pegel.admin.types import (
     TopicList,
 )
 from pegel.admin.users import UserAdmin
+from pegel.arguments.checks import check_text
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.unanswered import needing_controller
@@ -113,7 +114,6 @@ from pegel.protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsResponse,
 )
 from pegel.protocol.messages.metadata import MetadataResponseTopic
-from pegel.runtime.arguments import check_text
 from pegel.types import TopicPartition
 
 _SET, _DELETE = 0, 1

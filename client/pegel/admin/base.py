@@ -8,6 +8,8 @@ import inspect
 from collections.abc import Callable, Coroutine, Iterable
 from typing import Any, Concatenate, ParamSpec, TypeVar, cast
 
+from pegel.arguments.checks import as_timeout
+from pegel.arguments.integers import taking_ints
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.unanswered import explain_silence
 from pegel.errors import (
@@ -21,8 +23,6 @@ from pegel.errors import (
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
-from pegel.runtime.arguments import as_timeout
-from pegel.runtime.integers import taking_ints
 
 M = TypeVar("M", bound=Message)
 P = ParamSpec("P")

@@ -54,8 +54,8 @@ from pegel.protocol.messages.offset_delete import (
     OffsetDeleteRequestTopic,
     OffsetDeleteResponse,
 )
-from pegel.runtime.steps import listed
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import listed
+from pegel.runtime.scheduling.turns import completed
 from pegel.types import CommittedOffset, TopicPartition
 
 # Groups per DescribeGroups request: the response includes the assignment of every member.

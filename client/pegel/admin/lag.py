@@ -11,8 +11,8 @@ from pegel.errors import AuthorizationError, PegelError
 from pegel.monitoring.lag import LagClock, RecordAt, Unread, Watermarks, deleted_unread
 from pegel.monitoring.leaders import Leader, LeaderQuestions
 from pegel.protocol.messages.describe_group_activity import TopicActivity
-from pegel.runtime.steps import listed
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import listed
+from pegel.runtime.scheduling.turns import completed
 from pegel.types import TopicPartition
 
 # Unless ages are wanted, a partition is read only to see whether any record is left. That is worth

@@ -32,7 +32,7 @@ from pegel.protocol.messages.list_transactions import (
     ListTransactionsResponse,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.timeouts import retrieve, unless
+from pegel.runtime.scheduling.timeouts import retrieve, unless
 from pegel.types import TopicPartition
 
 GROUPS_TOPIC = "__consumer_offsets"

@@ -16,8 +16,8 @@ from pegel.protocol.messages.delete_records import (
     DeleteRecordsResponse,
     DeleteRecordsTopic,
 )
-from pegel.runtime.parsing.times import refuse_finer
-from pegel.runtime.plurals import no_partition
+from pegel.text.parsing.times import refuse_finer
+from pegel.text.plurals import no_partition
 from pegel.types import TopicPartition, as_partition
 
 

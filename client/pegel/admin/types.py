@@ -9,8 +9,8 @@ from enum import IntEnum
 from typing import Literal, TypeVar
 
 from pegel.errors import PegelError
-from pegel.runtime.plurals import disambiguate
 from pegel.security.acl.authorizer import Decision
+from pegel.text.plurals import disambiguate
 from pegel.types import CommittedOffset, TopicPartition
 
 # After this many seconds without a heartbeat, a classic member counts as lost.

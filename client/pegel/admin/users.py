@@ -20,7 +20,7 @@ from pegel.protocol.messages.describe_user_scram_credentials import (
     DescribeUserScramCredentialsResponse,
     UserName,
 )
-from pegel.runtime.threads import in_thread
+from pegel.runtime.processes.threads import in_thread
 from pegel.security.scram import (
     BROKER_USER,
     MIN_ITERATIONS,

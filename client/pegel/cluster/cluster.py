@@ -25,8 +25,8 @@ from pegel.errors import (
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
-from pegel.runtime.encryption import EncryptedNetwork
-from pegel.runtime.timeouts import expire_in, time_limit, unless
+from pegel.runtime.scheduling.timeouts import expire_in, time_limit, unless
+from pegel.runtime.tls.encryption import EncryptedNetwork
 from pegel.security.tls import client_contexts
 from pegel.types import TopicPartition
 

@@ -24,8 +24,8 @@ from pegel.protocol.messages.find_coordinator import (
     FindCoordinatorResponse,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.plurals import counted, span
-from pegel.runtime.timeouts import unless
+from pegel.runtime.scheduling.timeouts import unless
+from pegel.text.plurals import counted, span
 
 M = TypeVar("M", bound=Message)
 

@@ -18,9 +18,9 @@ from math import inf
 from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.patience import Cause, Ending
 from pegel.errors import PegelError
-from pegel.runtime.caller import setting
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.processes.caller import setting
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import span
 
 _log = logging.getLogger("pegel.client")
 

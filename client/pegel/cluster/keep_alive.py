@@ -18,8 +18,8 @@ from typing import Any, Protocol
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.runtime.threads import START_RETRY, try_start
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.processes.threads import START_RETRY, try_start
+from pegel.runtime.scheduling.timeouts import time_limit
 
 _STOP_TIMEOUT = 2.0
 

@@ -15,9 +15,9 @@ from pegel.protocol.messages.list_offsets import (
     ListOffsetsResponse,
     ListOffsetsTopic,
 )
-from pegel.runtime.plurals import counted, span
-from pegel.runtime.steps import ELEMENTS_PER_TURN
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.steps import ELEMENTS_PER_TURN
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import counted, span
 from pegel.types import TopicPartition
 
 if TYPE_CHECKING:  # brokers use ``ask_leader`` without the rest of the client

@@ -47,8 +47,8 @@ from pegel.protocol.messages.metadata import (
     MetadataResponse,
 )
 from pegel.runtime import Clock
-from pegel.runtime.plurals import CREATE_TOPIC, span
-from pegel.runtime.timeouts import retrieve, time_limit
+from pegel.runtime.scheduling.timeouts import retrieve, time_limit
+from pegel.text.plurals import CREATE_TOPIC, span
 from pegel.types import check_topic_name
 
 T = TypeVar("T")

@@ -18,7 +18,7 @@ from pegel.protocol.messages.metadata import (
     MetadataResponseTopic,
 )
 from pegel.protocol.schema import NULL_UUID
-from pegel.runtime.plurals import joined
+from pegel.text.plurals import joined
 
 # Older versions return leader epochs that may be stale during a reassignment (Kafka before 2.4); a
 # client that relied on them might find no leader at all.

@@ -6,7 +6,7 @@ import logging
 from collections.abc import Callable
 
 from pegel.errors import PegelError
-from pegel.runtime.plurals import span
+from pegel.text.plurals import span
 
 _log = logging.getLogger("pegel.cluster")
 # Shorter interruptions are not worth a line: a single broker that is restarted takes as long.

@@ -12,7 +12,7 @@ from contextlib import suppress
 from pegel.cluster.ending import ClosingWait, current_ending
 from pegel.cluster.patience import LAST_STEPS
 from pegel.errors import PegelError
-from pegel.runtime.caller import is_in_callback
+from pegel.runtime.processes.caller import is_in_callback
 
 
 class OverlappingCloses:

@@ -7,7 +7,7 @@ import logging
 from pegel.cluster.metadata_cache import ClusterView
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.runtime.clock import Clock
-from pegel.runtime.limited_log import LimitedLog, some
+from pegel.runtime.logging.limited_log import LimitedLog, some
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.cluster")

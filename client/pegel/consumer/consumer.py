@@ -10,6 +10,8 @@ from functools import partial
 from types import TracebackType
 from typing import Generic
 
+from pegel.arguments.checks import as_timeout, created_by
+from pegel.arguments.integers import as_int
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.ending import AFTER_ANY_EXCEPTION, closing, leave_block
@@ -42,10 +44,8 @@ from pegel.errors import (
     RequestTimeoutError,
 )
 from pegel.metrics import clients
-from pegel.runtime.arguments import as_timeout, created_by
-from pegel.runtime.integers import as_int
-from pegel.runtime.parsing.times import to_milliseconds
-from pegel.runtime.plurals import span
+from pegel.text.parsing.times import to_milliseconds
+from pegel.text.plurals import span
 from pegel.types import (
     CommittedOffset,
     ConsumerBatch,

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from pegel.arguments.checks import as_timeout
 from pegel.errors import ClosedError
-from pegel.runtime.arguments import as_timeout
 
 
 @dataclass(slots=True)

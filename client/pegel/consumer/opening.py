@@ -15,7 +15,7 @@ from pegel.consumer.commits.latest import Ends, look_up_ends
 from pegel.consumer.commits.offsets import fetch_offsets
 from pegel.consumer.topics import Topics, find_topics
 from pegel.errors import ClosedError, PegelError
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel.types import CommittedOffset, TopicPartition
 
 # After so many seconds without new metadata, a consumer starts with what its client knows.

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable
 from hashlib import blake2b
 from typing import NamedTuple, Protocol
 
-from pegel.runtime.log_events import Event, LogLimit
+from pegel.runtime.logging.log_events import Event, LogLimit
 from pegel.security.password_hashing import HashingLimiter
 
 _log = logging.getLogger("pegel.http")

@@ -23,7 +23,7 @@ from pegel.metrics.http_types import HttpRequest, Page, Route, json_page, text_p
 from pegel.metrics.listener import ListenerCounters
 from pegel.metrics.site import Site, SiteRequest, Stream
 from pegel.runtime import DiskQueue
-from pegel.runtime.network import Listener, Network, name_of_peer
+from pegel.runtime.networks.network import Listener, Network, name_of_peer
 
 __all__ = ["HttpRequest", "HttpServer", "Page", "Route", "json_page", "text_page"]
 

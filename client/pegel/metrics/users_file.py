@@ -9,10 +9,10 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from hashlib import sha256
 
-from pegel.runtime.threads import in_thread
-from pegel.runtime.untrusted_text import decode_text
+from pegel.runtime.processes.threads import in_thread
 from pegel.security.password_file import parse_users
 from pegel.security.revocation import load_settled, remaining_lines
+from pegel.text.untrusted_text import decode_text
 
 _log = logging.getLogger("pegel.http")
 

@@ -34,8 +34,8 @@ from pegel.protocol.messages.fetch import (
 )
 from pegel.protocol.messages.metadata import MetadataResponse
 from pegel.protocol.schema import NULL_UUID
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import span
 from pegel.types import TopicPartition
 
 # Partitions per request: a broker handles a request in one piece, while others wait.

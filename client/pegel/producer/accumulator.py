@@ -18,8 +18,8 @@ from pegel.errors import BufferFullError, PegelError
 from pegel.producer.batch import ProducerBatch
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity, SequenceState
 from pegel.protocol.mypyc_support import Forwarded
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import span
 
 # Gap between the numbers of two batches, so that one can be split repeatedly.
 _NUMBER_SPAN: Final = 1 << 24

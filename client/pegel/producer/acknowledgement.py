@@ -10,8 +10,8 @@ import asyncio
 
 from pegel.errors import RequestTimeoutError
 from pegel.producer.batch import ProducerBatch, on_send_cancelled
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import time_limit_at
+from pegel.runtime.scheduling.timeouts import time_limit_at
+from pegel.text.plurals import span
 from pegel.types import RecordMetadata
 
 

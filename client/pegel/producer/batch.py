@@ -17,7 +17,7 @@ from pegel.producer.sparse_columns import fit, put_at
 from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.protocol.record_batch.encode import Headers
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel.types import OffsetRange, RecordMetadata, SendResult
 
 _log = logging.getLogger("pegel.producer")

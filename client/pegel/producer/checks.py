@@ -12,13 +12,13 @@ from itertools import repeat
 from operator import add
 from typing import Any, TypeVar, cast
 
+from pegel.arguments.integers import as_int
 from pegel.config import MAX_BATCH_BYTES
 from pegel.errors import RecordTooLargeError
 from pegel.producer.batch import RECORD_OVERHEAD
 from pegel.producer.headers import HEADER_OVERHEAD, usual_size, usual_sizes
-from pegel.runtime.integers import as_int
-from pegel.runtime.parsing.times import LIKE_SECONDS, to_milliseconds
-from pegel.runtime.plurals import no_partition
+from pegel.text.parsing.times import LIKE_SECONDS, to_milliseconds
+from pegel.text.plurals import no_partition
 from pegel.types import Headers, check_partition_number
 
 T = TypeVar("T")

@@ -13,9 +13,9 @@ from pegel.cluster.ending import ClosingWait, current_ending, with_notes
 from pegel.cluster.patience import SHORT_WAIT, Cause, Ending
 from pegel.producer.exit_code import on_records_lost
 from pegel.producer.sender import Sender
-from pegel.runtime.caller import calling_thread
-from pegel.runtime.plurals import counted
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.processes.caller import calling_thread
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import counted
 
 _log = logging.getLogger("pegel.producer")
 

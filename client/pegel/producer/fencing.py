@@ -10,7 +10,7 @@ from pegel.protocol.messages.describe_transactions import (
     DescribeTransactionsResponse,
     TransactionState,
 )
-from pegel.runtime.plurals import span
+from pegel.text.plurals import span
 
 _TIMEOUT = 2.0
 

@@ -8,6 +8,7 @@ from datetime import datetime
 from itertools import repeat
 from typing import Any
 
+from pegel.arguments.integers import as_int
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
 from pegel.config import ProducerOptions
@@ -18,7 +19,6 @@ from pegel.producer.interceptors import Intercepted, Interceptors, ProducerInter
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
 from pegel.producer.serializers import Serializers
-from pegel.runtime.integers import as_int
 from pegel.types import GivenHeaders, K_contra, ProducerRecord, RecordMetadata, V_contra
 
 

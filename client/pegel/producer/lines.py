@@ -9,8 +9,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from pegel.errors import PegelError
-from pegel.runtime.parsing.times import parse_date, to_milliseconds
-from pegel.runtime.parsing.typed_json import Typed, elements, members
+from pegel.text.parsing.times import parse_date, to_milliseconds
+from pegel.text.parsing.typed_json import Typed, elements, members
 
 Headers = Sequence[tuple[str, bytes | None]]
 

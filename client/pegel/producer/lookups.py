@@ -10,7 +10,7 @@ from itertools import islice
 from typing import Any, Generic, TypeVar
 
 from pegel.errors import PegelError
-from pegel.runtime.timeouts import retrieve, time_limit
+from pegel.runtime.scheduling.timeouts import retrieve, time_limit
 from pegel.types import check_topic_name
 
 T = TypeVar("T")

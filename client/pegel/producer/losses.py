@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 
 # Failures kept separately; later batches are counted with the last one.
 MAX_LOSSES = 256

@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 from zlib import crc32
 
-from pegel.runtime.integers import as_int
+from pegel.arguments.integers import as_int
 
 if TYPE_CHECKING:  # an ``int`` for Python; compiled, it is a machine word
     from mypy_extensions import i64

@@ -22,6 +22,8 @@ from threading import get_ident
 from types import TracebackType
 from typing import Any, Generic
 
+from pegel.arguments.checks import as_timeout, created_by
+from pegel.arguments.integers import as_int
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import closing, current_ending, leave_block
 from pegel.cluster.metadata import Metadata
@@ -72,10 +74,8 @@ from pegel.producer.sender import Sender
 from pegel.producer.serializers import Serialized, Serializers
 from pegel.producer.transaction import Transaction
 from pegel.producer.transactor import Transactor
-from pegel.runtime.arguments import as_timeout, created_by
-from pegel.runtime.integers import as_int
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import time_limit, time_limit_at
+from pegel.runtime.scheduling.timeouts import time_limit, time_limit_at
+from pegel.text.plurals import span
 from pegel.types import GivenHeaders, Headers, K_contra, RecordMetadata, SendResult, V_contra
 
 

@@ -29,7 +29,7 @@ from pegel.protocol.messages.produce import (
 )
 from pegel.protocol.record_batch import Codec
 from pegel.protocol.schema import NULL_UUID
-from pegel.runtime.plurals import counted, span
+from pegel.text.plurals import counted, span
 
 # The batches of one request, which has at most one from each queue.
 Batches = dict[PartitionQueue, ProducerBatch]

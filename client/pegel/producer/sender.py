@@ -60,7 +60,7 @@ from pegel.protocol.messages.produce import (
 )
 from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
 from pegel.protocol.schema import Message
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 
 _WATCH_INTERVAL = 0.1
 # A program that adds records without a pause lets the event loop go on after so many seconds.

@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any, Generic, Literal, TypeVar
 
 from pegel.producer.checks import as_column
-from pegel.runtime.threads import in_thread
+from pegel.runtime.processes.threads import in_thread
 from pegel.types import K, V
 
 T = TypeVar("T")

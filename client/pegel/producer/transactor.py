@@ -50,8 +50,8 @@ from pegel.protocol.messages.txn_offset_commit import (
     TxnOffsetCommitRequestTopic,
     TxnOffsetCommitResponse,
 )
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import span
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.producer")

@@ -20,8 +20,8 @@ from pegel.cluster.ending import cause_of, raise_first
 from pegel.cluster.patience import SHORT_WAIT, Cause, Ending
 from pegel.producer import exit_code
 from pegel.producer.closing import close_sender, flush_all, log_losses, wait_for_records
-from pegel.runtime.plurals import counted
-from pegel.runtime.threads import START_RETRY, try_start
+from pegel.runtime.processes.threads import START_RETRY, try_start
+from pegel.text.plurals import counted
 
 if TYPE_CHECKING:
     from pegel.cluster.cluster import Cluster

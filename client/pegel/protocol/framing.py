@@ -19,7 +19,7 @@ from typing import cast
 
 from pegel.protocol.schema import Buffer
 from pegel.runtime.output_buffer import unfilled
-from pegel.runtime.time_slice import TimeSlice, time_slice_of
+from pegel.runtime.scheduling.time_slice import TimeSlice, time_slice_of
 
 _log = logging.getLogger("pegel.network")
 

@@ -11,8 +11,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from pegel.runtime.clock import Clock
-from pegel.runtime.disk import Disk, DiskQueue
-from pegel.runtime.network import Network
+from pegel.runtime.disks.disk import Disk, DiskQueue
+from pegel.runtime.networks.network import Network
 
 __all__ = ["Clock", "Disk", "DiskQueue", "Network", "World"]
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import ClassVar
 
 from pegel.errors import AuthenticationError, NoTokenError, PegelError
-from pegel.runtime.threads import in_thread
+from pegel.runtime.processes.threads import in_thread
 
 
 class Credentials:

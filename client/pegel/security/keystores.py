@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from pegel.runtime.certificates import PemError, valid_certificates
+from pegel.runtime.tls.certificates import PemError, valid_certificates
 from pegel.security.revocation import what_remains
 from pegel.security.tls import read_pem
 

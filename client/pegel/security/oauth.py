@@ -10,7 +10,7 @@ from urllib.parse import urlencode
 
 from pegel.errors import AuthenticationError, NoTokenError, PegelError
 from pegel.runtime.clock import RealClock
-from pegel.runtime.web import WebError, fetch, wrong_url
+from pegel.runtime.networks.web import WebError, fetch, wrong_url
 
 _log = logging.getLogger("pegel.network")
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 
-from pegel.runtime.threads import in_thread
-from pegel.runtime.timeouts import shielded
+from pegel.runtime.processes.threads import in_thread
+from pegel.runtime.scheduling.timeouts import shielded
 
 
 class HashingLimiter:

@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Callable
 from typing import TypeVar
 
-from pegel.runtime.threads import in_thread
+from pegel.runtime.processes.threads import in_thread
 
 T = TypeVar("T")
 

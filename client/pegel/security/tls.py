@@ -10,16 +10,16 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Generic, TypeVar
 
-from pegel.runtime.certificates import (
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.tls.certificates import (
     PemError,
     is_pem,
     present,
     trust,
     valid_certificates,
 )
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.handshakes import Cause
-from pegel.runtime.untrusted_text import decode_text
+from pegel.runtime.tls.handshakes import Cause
+from pegel.text.untrusted_text import decode_text
 
 _log = logging.getLogger("pegel.network")
 

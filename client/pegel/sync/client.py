@@ -15,6 +15,9 @@ from pegel.addons.locks.sync.state import State
 from pegel.addons.queues.job import Job
 from pegel.addons.queues.sync import Queue
 from pegel.addons.queues.worker import StopEvent
+from pegel.arguments.checks import check_number
+from pegel.arguments.integers import as_int
+from pegel.arguments.other_clients import names_our_arguments
 from pegel.client import AsyncClient
 from pegel.config import (
     Acks,
@@ -31,10 +34,7 @@ from pegel.consumer.group.hooks import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer
-from pegel.runtime.arguments import check_number
-from pegel.runtime.integers import as_int
-from pegel.runtime.other_clients import names_our_arguments
-from pegel.runtime.sigterm import SIGTERM
+from pegel.runtime.processes.sigterm import SIGTERM
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls
 from pegel.sync.admin import Admin

@@ -8,9 +8,9 @@ from datetime import datetime
 from types import TracebackType
 from typing import Generic
 
+from pegel.arguments.checks import created_by
 from pegel.consumer.consumer import Consumer as AsyncConsumer
 from pegel.consumer.reading.cursor import Reader
-from pegel.runtime.arguments import created_by
 from pegel.sync.forgotten import ConsumerWatch
 from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal

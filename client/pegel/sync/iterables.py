@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, TypeVar
 
-from pegel.runtime.integers import as_int
+from pegel.arguments.integers import as_int
 
 T = TypeVar("T")
 

@@ -18,18 +18,18 @@ from functools import partial
 from queue import Empty, SimpleQueue
 from typing import Any, Generic, TypeVar
 
+from pegel.arguments.checks import as_timeout
 from pegel.client import AsyncClient
 from pegel.cluster.ending import callers_ending, current_ending
 from pegel.cluster.network.pool import forked
 from pegel.consumer.group.hooks import Hook
 from pegel.errors import ClosedError, RequestTimeoutError
 from pegel.producer import exit_code, unclosed
-from pegel.runtime.arguments import as_timeout
-from pegel.runtime.caller import calling_thread, running_callback
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import refuse, time_limit
+from pegel.runtime.processes.caller import calling_thread, running_callback
+from pegel.runtime.scheduling.timeouts import refuse, time_limit
 from pegel.sync.loop_thread import LoopThread
 from pegel.sync.reentry import SharedLocks
+from pegel.text.plurals import span
 from pegel.types import TopicPartition
 
 T = TypeVar("T")

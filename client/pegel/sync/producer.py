@@ -9,11 +9,11 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any, Generic
 
+from pegel.arguments.checks import created_by
 from pegel.producer.batch import (
     OnDelivery,
 )
 from pegel.producer.producer import Producer as AsyncProducer
-from pegel.runtime.arguments import created_by
 from pegel.sync.consumer import Consumer
 from pegel.sync.iterables import collected
 from pegel.sync.portal import Pending, PendingCall, Portal

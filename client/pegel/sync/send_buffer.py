@@ -17,6 +17,8 @@ from datetime import datetime
 from functools import partial
 from typing import Any, TypeVar, cast
 
+from pegel.arguments.checks import as_timeout
+from pegel.arguments.integers import as_int
 from pegel.cluster.cancelled_tasks import on_cancelled
 from pegel.errors import BufferFullError, ClosedError, PegelError, RequestTimeoutError
 from pegel.producer.batch import OnDelivery
@@ -30,14 +32,12 @@ from pegel.producer.checks import (
 from pegel.producer.intercepted import InterceptedProducer
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
-from pegel.runtime.arguments import as_timeout
 from pegel.runtime.clock import RealClock
-from pegel.runtime.integers import as_int
-from pegel.runtime.plurals import span
 from pegel.sync.open_chunks import OpenChunks
 from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller, Pending, Portal
 from pegel.sync.reentry import held_check, reentry_error
+from pegel.text.plurals import span
 from pegel.types import GivenHeaders, ProducerRecord, RecordMetadata, check_partition_number
 
 T = TypeVar("T")

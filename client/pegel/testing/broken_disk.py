@@ -11,13 +11,13 @@ import os
 import time
 from collections.abc import Callable, Sequence
 
-from pegel.runtime.disk import (
+from pegel.runtime.disks.disk import (
     Buffer,
     Disk,
     File,
     Lock,
 )
-from pegel.runtime.reserved_space import reserve_of
+from pegel.runtime.disks.reserved_space import reserve_of
 from pegel.testing.switches import DiskState, Switches
 
 _LOOK_SECONDS = 0.002

@@ -12,7 +12,7 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar, cast
 
-from pegel.runtime.network import Listener, Network
+from pegel.runtime.networks.network import Listener, Network
 from pegel.testing.switches import Switches
 
 P = TypeVar("P", bound=asyncio.BaseProtocol)

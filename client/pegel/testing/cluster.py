@@ -20,11 +20,11 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
-from pegel.runtime.free_ports import Ports
-from pegel.runtime.own_programs import module_command
-from pegel.runtime.plurals import span
-from pegel.runtime.readiness import readable
+from pegel.runtime.networks.free_ports import Ports
+from pegel.runtime.processes.own_programs import module_command
+from pegel.runtime.processes.readiness import readable
 from pegel.security.credentials import Scram512
+from pegel.text.plurals import span
 
 # Timeouts in seconds, generous for machines that are busy with other tests. The first two are
 # longer than the timeouts of `pegel up`, so that `pegel up` can report what is wrong.

@@ -17,8 +17,8 @@ from collections.abc import Callable, Coroutine, Iterable
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeVar
 
-from pegel.runtime.network import Listener, accept_at, listen_on_loopback
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.networks.network import Listener, accept_at, listen_on_loopback
+from pegel.runtime.scheduling.timeouts import end_tasks
 
 Kind = Literal["client", "controller"]
 KINDS: tuple[Kind, ...] = ("client", "controller")

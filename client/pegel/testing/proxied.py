@@ -10,8 +10,8 @@ import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from pegel.runtime.free_ports import HOST
-from pegel.runtime.own_programs import module_command
+from pegel.runtime.networks.free_ports import HOST
+from pegel.runtime.processes.own_programs import module_command
 from pegel.testing.cluster import STOP_TIMEOUT, ClusterError, LocalCluster, NodeProcess
 from pegel.testing.network import FaultyNetwork
 

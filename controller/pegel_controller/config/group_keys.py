@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from pegel.runtime.iso_duration import duration_ms
+from pegel.text.parsing.iso_duration import duration_ms
 from pegel_controller.config.keys import ConfigKey, Effect, InvalidConfigError, parse, table
 from pegel_controller.config.kinds import ConfigType, Value
 

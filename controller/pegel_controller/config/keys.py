@@ -9,7 +9,7 @@ from enum import Enum
 from functools import lru_cache
 from typing import Literal
 
-from pegel.runtime.secret_settings import HIDDEN, holds_secret
+from pegel.text.secret_settings import HIDDEN, holds_secret
 from pegel_controller.config.kinds import ConfigType, Value, read, write
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum
 
-from pegel.runtime.secret_settings import holds_secret
+from pegel.text.secret_settings import holds_secret
 from pegel_controller.config.broker_keys import BROKER_CONFIGS
 from pegel_controller.config.group_keys import GROUP_CONFIGS, limits
 from pegel_controller.config.keys import ConfigKey, Effect, default_value, recover

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Iterable
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.control.topics import TopicError
 from pegel_controller.metadata.records import Capacity, PartitionRecord, Record

@@ -9,7 +9,7 @@ from typing import Concatenate, ParamSpec, TypeVar
 
 from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_controller.config import is_secret
 from pegel_controller.control import (
     elections,

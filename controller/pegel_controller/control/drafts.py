@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
-from pegel.runtime.steps import Steps, at_once
+from pegel.runtime.scheduling.steps import Steps, at_once
 from pegel_controller.metadata import MetadataImage
 
 T = TypeVar("T")

@@ -5,7 +5,7 @@ from functools import cached_property
 from itertools import compress
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.steps import Steps, listed
+from pegel.runtime.scheduling.steps import Steps, listed
 from pegel.security.acl.hosts import problem_of_host
 from pegel.security.acl.rules import (
     Filter,

@@ -8,7 +8,7 @@ from random import Random
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_controller.config import (
     InvalidConfigError,
     validate_topic_configs,

@@ -13,8 +13,8 @@ from uuid import UUID
 
 from pegel.monitoring.reasons import Election, Reason
 from pegel.protocol.immutable import immutable
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.secret_settings import HIDDEN
+from pegel.text.parsing.addresses import write_address
+from pegel.text.secret_settings import HIDDEN
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.answers import (
     EXTENSION_ANSWER_BYTES_MAX,

@@ -7,9 +7,9 @@ import logging
 from collections.abc import Coroutine, Iterable
 
 from pegel.runtime import World
-from pegel.runtime.log_events import Event
-from pegel.runtime.parsing.addresses import may_move
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.timeouts import end_tasks
+from pegel.text.parsing.addresses import may_move
 from pegel_controller.control.controller import Controller
 from pegel_controller.node.leadership import Leadership
 from pegel_controller.node.port_probe import process_is_gone

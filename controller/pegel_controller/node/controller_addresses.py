@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Mapping
 
-from pegel.runtime.parsing.addresses import is_everywhere
+from pegel.text.parsing.addresses import is_everywhere
 
 Address = tuple[str, int]
 # Addresses by node id; None: the controller has left.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Sequence
 
-from pegel.runtime.log_events import Event
+from pegel.runtime.logging.log_events import Event
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata import records as r
 from pegel_controller.metadata.history import PreviousStates, election_type

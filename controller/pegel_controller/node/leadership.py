@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel.runtime.timeouts import refuse
+from pegel.runtime.scheduling.timeouts import refuse
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
 from pegel_controller.metadata import encode_records

@@ -6,7 +6,7 @@ from bisect import bisect_right
 from collections import deque
 from contextlib import suppress
 
-from pegel.runtime.timeouts import BroadcastEvent
+from pegel.runtime.scheduling.timeouts import BroadcastEvent
 from pegel_controller.rpc.messages import MetadataEntry
 
 # Brokers that need older entries get a snapshot of the image instead.

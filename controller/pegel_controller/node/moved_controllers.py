@@ -12,8 +12,8 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
+from pegel.text.parsing.addresses import write_address
 from pegel_controller.metadata.records import ControllerRegisteredRecord
 from pegel_controller.node.controller_addresses import Address, ControllerAddresses
 from pegel_controller.node.leadership import Leadership

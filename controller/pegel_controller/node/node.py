@@ -17,8 +17,8 @@ from random import Random
 from pegel.metrics.listener import ListenerCounters
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
-from pegel.runtime.log_events import Event, LogLimit
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.logging.log_events import Event, LogLimit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.runtime.version import current_version
 from pegel_controller.control.controller import Controller, NotActiveError
 from pegel_controller.control.options import ControllerOptions

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from pegel.runtime.parsing.addresses import write_address
+from pegel.text.parsing.addresses import write_address
 from pegel_controller.raft.interfaces import RaftStatus
 from pegel_controller.raft.quorum import remembering_size
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 
 from pegel.runtime import Network
-from pegel.runtime.encryption import unencrypted
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.runtime.tls.encryption import unencrypted
 
 # While a killed process is being torn down, its listener may accept a connection that then breaks.
 ATTEMPTS = 6

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from operator import itemgetter
 
-from pegel.runtime.timeouts import refuse, time_limit
+from pegel.runtime.scheduling.timeouts import refuse, time_limit
 
 # Live brokers that have not applied an index.
 Behind = Callable[[int], Sequence[int]]

@@ -9,8 +9,8 @@ from functools import partial
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel.runtime.timeouts import shielded
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.timeouts import shielded
+from pegel.runtime.scheduling.turns import completed
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.options import ControllerResult
 from pegel_controller.control.rights import draft_rights

@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.runner import RaftRunner
 from pegel_controller.rpc.links import RaftLinks

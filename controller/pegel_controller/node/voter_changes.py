@@ -16,8 +16,8 @@ from collections.abc import Sequence
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.timeouts import end_tasks, shielded
+from pegel.runtime.scheduling.timeouts import end_tasks, shielded
+from pegel.text.parsing.addresses import write_address
 from pegel_controller.control.controller import Controller
 from pegel_controller.metadata import records as r
 from pegel_controller.node.controller_addresses import ControllerAddresses

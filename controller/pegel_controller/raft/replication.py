@@ -5,8 +5,8 @@ This module is pure.
 
 from __future__ import annotations
 
-from pegel.runtime.pauses import paused_for
-from pegel.runtime.ticks import next_tick
+from pegel.runtime.scheduling.pauses import paused_for
+from pegel.runtime.scheduling.ticks import next_tick
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.messages import (
     AppendRequest,

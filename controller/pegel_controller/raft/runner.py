@@ -8,9 +8,9 @@ from functools import partial
 from random import Random
 
 from pegel.runtime import World
-from pegel.runtime.disk import DiskResult
-from pegel.runtime.pauses import Pauses
-from pegel.runtime.timeouts import shielded, time_limit
+from pegel.runtime.disks.disk import DiskResult
+from pegel.runtime.scheduling.pauses import Pauses
+from pegel.runtime.scheduling.timeouts import shielded, time_limit
 from pegel_controller.raft import views
 from pegel_controller.raft.errors import RaftClosedError, RaftError
 from pegel_controller.raft.interfaces import RaftStateMachine, RaftStatus, RaftTransport

@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial
 
-from pegel.runtime.disk_retry import is_temporary
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.disks.retry import is_temporary
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel_controller.raft.interfaces import RaftStateMachine
 from pegel_controller.raft.node import RaftNode
 from pegel_controller.raft.options import RaftOptions

@@ -13,9 +13,9 @@ from functools import partial
 from typing import TypeVar
 
 from pegel.runtime import World
-from pegel.runtime.disk import DiskQueue, DiskResult
-from pegel.runtime.disk_retry import RetryingDiskQueue, lacks_room
-from pegel.runtime.reserved_space import ReservedSpace
+from pegel.runtime.disks.disk import DiskQueue, DiskResult
+from pegel.runtime.disks.reserved_space import ReservedSpace
+from pegel.runtime.disks.retry import RetryingDiskQueue, lacks_room
 from pegel_controller.raft.ready import HardState, Ready, Snapshot
 from pegel_controller.raft.voters import new_directory
 from pegel_controller.raft.wal import Recovered, WriteAheadLog

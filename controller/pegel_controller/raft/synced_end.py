@@ -20,7 +20,7 @@ import struct
 from contextlib import suppress
 from typing import NamedTuple
 
-from pegel.runtime.disk import Disk, File
+from pegel.runtime.disks.disk import Disk, File
 from pegel_controller.raft.wal_format import HEADER_SIZE, first_payload, frame
 
 FILE = "synced-end"

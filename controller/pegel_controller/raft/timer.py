@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from math import inf
 
-from pegel.runtime.alarm import Alarm
-from pegel.runtime.pauses import paused_for
+from pegel.runtime.scheduling.alarm import Alarm
+from pegel.runtime.scheduling.pauses import paused_for
 
 # If a timer fires more than this many seconds late, the event loop or the process was stalled.
 STOOD_STILL = 0.050

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
-from pegel.runtime.timeouts import refuse
+from pegel.runtime.scheduling.timeouts import refuse
 from pegel_controller.raft.errors import NotLeaderError
 from pegel_controller.raft.log_view import Entry
 from pegel_controller.raft.ready import ReadResult

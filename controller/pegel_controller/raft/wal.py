@@ -22,8 +22,8 @@ from enum import IntEnum
 import msgpack
 
 from pegel.runtime.checksum import crc32c
-from pegel.runtime.disk import Disk, File
-from pegel.runtime.disk_retry import lacks_room
+from pegel.runtime.disks.disk import Disk, File
+from pegel.runtime.disks.retry import lacks_room
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.ready import HardState, Snapshot
@@ -229,7 +229,7 @@ class WriteAheadLog:
 
         If ``sync`` is true, one sync covers them all.
 
-        After a temporary ``OSError`` (``pegel.runtime.disk_retry``), the log is unchanged and the
+        After a temporary ``OSError`` (``pegel.runtime.disks.retry``), the log is unchanged and the
         call can be repeated. After any other error, the log is unusable.
 
         ``compacted`` is the index of a leader's snapshot that is already saved and replaces all

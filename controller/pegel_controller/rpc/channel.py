@@ -12,10 +12,10 @@ from typing import TypeVar
 from pegel.errors import in_words
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Network, World
-from pegel.runtime.log_events import LogLimit
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import end_tasks, time_limit, within
+from pegel.runtime.logging.log_events import LogLimit
+from pegel.runtime.scheduling.timeouts import end_tasks, time_limit, within
 from pegel.runtime.version import current_version
+from pegel.text.plurals import span
 from pegel_controller.metadata.log_id import are_different
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.change import Change

@@ -13,8 +13,8 @@ import asyncio
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
-from pegel.runtime.network import Listener, Network, P
-from pegel.runtime.plurals import span
+from pegel.runtime.networks.network import Listener, Network, P
+from pegel.text.plurals import span
 
 C = TypeVar("C")
 

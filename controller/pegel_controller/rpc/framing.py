@@ -16,7 +16,7 @@ import msgpack
 
 from pegel.errors import error_name, in_words
 from pegel.protocol.framing import FrameProtocol
-from pegel.runtime.timeouts import refuse
+from pegel.runtime.scheduling.timeouts import refuse
 from pegel_controller.raft.packing import pack
 
 RPC_VERSION = 0

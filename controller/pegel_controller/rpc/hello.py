@@ -8,7 +8,7 @@ from pegel.errors import in_words
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.immutable import immutable
 from pegel.runtime import Network
-from pegel.runtime.parsing.addresses import write_address
+from pegel.text.parsing.addresses import write_address
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.dialing import NoAnswerError
 from pegel_controller.rpc.framing import (

@@ -14,8 +14,8 @@ from functools import partial
 from pegel.errors import in_words
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Network, World
-from pegel.runtime.log_events import LogLimit
-from pegel.runtime.timeouts import end_tasks, retrieve, time_limit
+from pegel.runtime.logging.log_events import LogLimit
+from pegel.runtime.scheduling.timeouts import end_tasks, retrieve, time_limit
 from pegel.runtime.version import current_version
 from pegel_controller.rpc.dialing import dial
 from pegel_controller.rpc.framing import Frame, RpcConnection, RpcError, RpcRefusedError

@@ -13,9 +13,9 @@ from pegel.metrics.listener import ListenerCounters
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Buffer
 from pegel.runtime import World
-from pegel.runtime.log_events import LogLimit
-from pegel.runtime.network import Listener
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.logging.log_events import LogLimit
+from pegel.runtime.networks.network import Listener
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc.framing import (
     MAX_HELLO_BYTES,

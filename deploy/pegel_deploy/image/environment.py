@@ -15,8 +15,8 @@ import subprocess
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
-from pegel.runtime.parsing import properties_file
 from pegel.security import jaas
+from pegel.text.parsing import properties_file
 from pegel_broker.config.server_properties import BOOTSTRAP, CONTROLLERS
 from pegel_broker.config.topic_notation import TOPICS_KEY
 from pegel_controller.config import broker_key

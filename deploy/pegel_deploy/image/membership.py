@@ -14,7 +14,7 @@ from contextlib import closing, contextmanager
 from functools import partial
 from ipaddress import ip_address
 
-from pegel.runtime.parsing.addresses import parse_address, write_address
+from pegel.text.parsing.addresses import parse_address, write_address
 from pegel_deploy.image import forming
 from pegel_deploy.image.conventions import ContainerError
 from pegel_deploy.image.environment import spare_port

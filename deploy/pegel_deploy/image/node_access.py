@@ -10,7 +10,7 @@ import hashlib
 import secrets
 from collections.abc import Callable, Collection, Mapping
 
-from pegel.runtime.parsing.addresses import is_loopback, write_address
+from pegel.text.parsing.addresses import is_loopback, write_address
 from pegel_broker.config.logins import (
     SECRET_FILE,
     SECRET_REQUIRED,

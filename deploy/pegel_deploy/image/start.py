@@ -13,8 +13,8 @@ from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
 
-from pegel.runtime.log_events import set_up_logging
-from pegel.runtime.parsing.addresses import parse_address
+from pegel.runtime.logging.log_events import set_up_logging
+from pegel.text.parsing.addresses import parse_address
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.network.authentication import USERS_FILE_KEY

@@ -15,7 +15,7 @@ from enum import IntEnum
 from os.path import exists
 from pathlib import Path
 
-from pegel.runtime.parsing import properties_file
+from pegel.text.parsing import properties_file
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
 from pegel_broker.node.data_directory import LOCK_FILE
 from pegel_deploy.files import read_if_there

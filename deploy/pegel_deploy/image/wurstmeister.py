@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from pegel.runtime.parsing.addresses import write_address
+from pegel.text.parsing.addresses import write_address
 from pegel_deploy.image.conventions import ContainerError, Host, Variables
 
 # Commands whose output is the value of a variable, unless that is set.

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict
 
-from pegel.runtime.name_lookup import look_up_blocking
-from pegel.runtime.parsing.addresses import parse_address
+from pegel.runtime.networks.name_lookup import look_up_blocking
+from pegel.text.parsing.addresses import parse_address
 from pegel_deploy.image.conventions import ContainerError
 from pegel_deploy.image.forming import Claim, UnreachableError
 

@@ -24,11 +24,11 @@ from urllib.parse import urlsplit
 import click
 from click.core import ParameterSource
 
-from pegel.runtime.disk import Lock, LockedError, RealDisk
-from pegel.runtime.encryption import speaks_tls
-from pegel.runtime.free_ports import Ports
-from pegel.runtime.network import RealNetwork
-from pegel.runtime.parsing.addresses import parse_address, write_address
+from pegel.runtime.disks.disk import Lock, LockedError, RealDisk
+from pegel.runtime.networks.free_ports import Ports
+from pegel.runtime.networks.network import RealNetwork
+from pegel.runtime.tls.encryption import speaks_tls
+from pegel.text.parsing.addresses import parse_address, write_address
 from pegel_broker.local_cluster import layout
 from pegel_deploy.monitor import (
     built_in_rules,

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from pegel.runtime.parsing.addresses import parse_address
+from pegel.text.parsing.addresses import parse_address
 from pegel_deploy.files import packaged
 from pegel_deploy.monitor import built_in_rules, grafana_settings, own_rules
 from pegel_deploy.monitor.logins import PageLogin

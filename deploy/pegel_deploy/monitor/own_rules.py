@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 
-from pegel.runtime.untrusted_text import decode_text
+from pegel.text.untrusted_text import decode_text
 from pegel_deploy.monitor.processes import MonitorError
 
 FOLDER = "pegel-rules"

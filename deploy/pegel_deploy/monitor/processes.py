@@ -16,9 +16,9 @@ from pathlib import Path
 
 import click
 
-from pegel.runtime.failure_reasons import reasons_in
-from pegel.runtime.process_family import ProcessFamily
-from pegel.runtime.tether import Tether
+from pegel.runtime.processes.process_family import ProcessFamily
+from pegel.runtime.processes.tether import Tether
+from pegel.text.failure_reasons import reasons_in
 
 _READY_SECONDS = 60.0
 _STOP_SECONDS = 10.0

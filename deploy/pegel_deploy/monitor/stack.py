@@ -9,8 +9,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from pegel.runtime.free_ports import HOST, Ports
-from pegel.runtime.own_programs import module_command
+from pegel.runtime.networks.free_ports import HOST, Ports
+from pegel.runtime.processes.own_programs import module_command
 from pegel_deploy.monitor import (
     built_in_rules,
     configuration,

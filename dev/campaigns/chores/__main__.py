@@ -25,7 +25,7 @@ from confluent_kafka.admin import AdminClient
 from confluent_kafka.cimpl import NewTopic
 
 from dev.campaigns.runner import TIMEOUT, Program, conduct, say, until
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 
 WAIT_MAX = 2.0
 VOTERS, BROKERS = (1, 2, 3), (1, 2, 3, 4)

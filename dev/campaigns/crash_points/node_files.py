@@ -14,7 +14,7 @@ import click
 
 from dev.campaigns.crash_points.tally import POINTS, Tally, require
 from dev.support.memory_disk import MemoryDisk
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel_broker.local_cluster.layout import FILE as LAYOUT
 from pegel_broker.local_cluster.layout import load, plan
 from pegel_broker.membership.known_controllers import FILE as CONTROLLERS

@@ -17,7 +17,7 @@ from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, config, drain,
 from dev.support.memory_disk import MemoryDisk
 from pegel.protocol.record_batch.batch import check_batch, iter_batches
 from pegel.protocol.record_batch.compression import CorruptBatchError
-from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
+from pegel.runtime.disks.reserved_space import RESERVED_SPACE_FILE
 from pegel_broker.log import LogDirectoryError, LogManager
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
 from pegel_broker.log.errors import LogError

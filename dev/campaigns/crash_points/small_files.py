@@ -17,7 +17,7 @@ from unittest import mock
 from uuid import UUID
 
 from dev.campaigns.crash_points.tally import POINTS, Tally, require
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_broker.local_cluster.layout import (
     ADMIN,
     PASSWORD_FILE,

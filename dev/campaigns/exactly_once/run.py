@@ -24,8 +24,8 @@ from dev.support.losses import grouped, losses, read_committed
 from dev.support.writer import Record, Writer
 from pegel.admin.types import TransactionListing
 from pegel.protocol.partitioning import partition_for
-from pegel.runtime.plurals import counted
 from pegel.testing import ClusterError, LocalCluster
+from pegel.text.plurals import counted
 from pegel_bench.chaos.wakeups import missed_wakeups
 
 PARTITIONS = 3

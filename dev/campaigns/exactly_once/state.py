@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Sequence
 
 import pegel
-from pegel_tools.health.diagnosis import find_all_problems
+from pegel_tools.health.collecting.examination import find_all_problems
 
 _TIMEOUT = 10.0
 

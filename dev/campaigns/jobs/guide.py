@@ -17,7 +17,7 @@ import pegel
 from dev.campaigns.runner import Program, until
 from dev.support.manual import PAGES
 from dev.support.processes import PATIENT
-from pegel.runtime.threaded_http import ThreadedHttpServer
+from pegel.runtime.networks.threaded_http import ThreadedHttpServer
 from pegel.testing import LocalCluster
 
 _PAGE = (PAGES / "guides/celery.md").read_text()

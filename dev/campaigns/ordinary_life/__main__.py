@@ -27,8 +27,8 @@ from dev.campaigns.runner import Program, conduct, http_request, say, until
 from dev.install_programs import install
 from dev.support.background import in_background
 from dev.support.prometheus import Stack
-from pegel.runtime.parsing.addresses import parse_address
 from pegel.testing import LocalCluster
+from pegel.text.parsing.addresses import parse_address
 
 SCRAPE_SECONDS = (5, 60)
 CONSUMERS, BATCH_RECORDS, RECORDS_PER_SECOND = 6, 1_000, 5

@@ -24,9 +24,9 @@ from dev.campaigns.runner import Program, bring_back, conduct, http_request, say
 from dev.support import kafka_jars
 from dev.support.losses import Values, grouped, losses
 from dev.support.manual import PAGES
-from pegel.runtime.free_ports import HOST, Ports
-from pegel.runtime.parsing import properties_file
+from pegel.runtime.networks.free_ports import HOST, Ports
 from pegel.testing import ClusterError, LocalCluster
+from pegel.text.parsing import properties_file
 from pegel_bench.systems import kafka
 
 VERSION = "3.7.1.Final"

@@ -21,9 +21,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from dev.campaigns.runner import Program, conduct, say, until
-from pegel.runtime.free_ports import HOST, Ports
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.networks.free_ports import HOST, Ports
 from pegel.testing import LocalCluster
+from pegel.text.parsing.addresses import write_address
 
 _BYTES = {"key", "range_end", "value", "name"}
 _REVISIONS = {"revision", "create_revision", "mod_revision", "rev", "start_revision"}

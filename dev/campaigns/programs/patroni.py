@@ -21,9 +21,9 @@ from typing import Any
 
 from dev.campaigns.programs import postgres
 from dev.campaigns.runner import Program, bring_back, conduct, http_request, say, until
-from pegel.runtime.free_ports import HOST, Ports
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.networks.free_ports import HOST, Ports
 from pegel.testing import LocalCluster
+from pegel.text.parsing.addresses import write_address
 
 
 @dataclass(frozen=True, slots=True)

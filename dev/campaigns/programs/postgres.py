@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from dev.campaigns.runner import Program, until
-from pegel.runtime.free_ports import HOST
+from pegel.runtime.networks.free_ports import HOST
 from pegel.testing import ClusterError
 
 # The account for its processes; None: ours. PostgreSQL refuses to run as root.

@@ -9,7 +9,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from dev.campaigns.runner import PEGEL, Program, until
-from pegel.runtime.free_ports import HOST, Ports
+from pegel.runtime.networks.free_ports import HOST, Ports
 
 
 class Copy(Program):

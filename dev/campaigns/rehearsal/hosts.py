@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 
 from dev.campaigns import runner
-from pegel.runtime.tether import Tether
+from pegel.runtime.processes.tether import Tether
 from pegel_bench.chaos import lan
 from pegel_bench.chaos.lan import Lan, host_name
 

@@ -22,7 +22,7 @@ from dev.campaigns.small_site import access, refusals
 from dev.campaigns.small_site.host import memory_cap, peak_memory, small_disk
 from dev.support.command import count
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 
 MB = 1_000_000
 TOPIC = "readings"

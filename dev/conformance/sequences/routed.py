@@ -17,7 +17,7 @@ from pegel.protocol.codec import decode_response, encode_response
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.partitioning import partition_for
 from pegel.protocol.schema import Message
-from pegel.runtime.network import Network
+from pegel.runtime.networks.network import Network
 from pegel_controller.metadata import MetadataImage
 
 # The fields of a request with topics, and with their partitions.

@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Iterator
 
 from pegel.config import parse_bootstrap
-from pegel.runtime.free_ports import HOST, Ports
+from pegel.runtime.networks.free_ports import HOST, Ports
 from pegel.testing.network import OUTSIDE, FaultyNetwork
 from pegel_bench.systems.kafka import KafkaNode
 from pegel_bench.systems.targets import Target

@@ -15,7 +15,7 @@ from typing import Any
 from dev.simulation.cluster.kernel import Scheduler, SimLoop
 from dev.support.disk_habits import DiskWithHabits
 from dev.support.memory_disk import FLUSHES, SECTOR, MemoryNode
-from pegel.runtime.disk import DiskResult, SyncError
+from pegel.runtime.disks.disk import DiskResult, SyncError
 from pegel_broker.node.last_run import BOOT_ID_PATH
 
 HANGS = 1e9  # as ``SimDisk.slow``

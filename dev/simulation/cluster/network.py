@@ -18,7 +18,7 @@ from typing import Any
 from dev.simulation.cluster.kernel import Scheduler, SimLoop
 from dev.simulation.cluster.names import UNUSED_ADDRESS, Names, Resolver
 from dev.simulation.cluster.transport import ANY_PORT, Paths, Pipe, SimTransport
-from pegel.runtime.network import (
+from pegel.runtime.networks.network import (
     KEEPALIVE_IDLE,
     KEEPALIVE_INTERVAL,
     KEEPALIVE_PROBES,

@@ -22,7 +22,7 @@ from dev.support import certificates
 from pegel.cluster.network.connection import Connection
 from pegel.errors import PegelError
 from pegel.runtime import Network
-from pegel.runtime.encryption import EncryptedNetwork
+from pegel.runtime.tls.encryption import EncryptedNetwork
 from pegel.security.tls import client_contexts
 
 # Seeds with this remainder have the trial. They have no lease trial.

@@ -12,9 +12,9 @@ import pytest
 
 from dev.support.certificates import AUTHORITY, NODE
 from pegel.protocol.framing import FrameProtocol
-from pegel.runtime.certificates import present
-from pegel.runtime.encryption import EncryptedNetwork
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
+from pegel.runtime.tls.certificates import present
+from pegel.runtime.tls.encryption import EncryptedNetwork
 from pegel_bench.load import encryption
 from pegel_bench.load.wire import Receiver, connect
 

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from dev.support.manual import PAGES
-from pegel.runtime.parsing.properties_file import parse
+from pegel.text.parsing.properties_file import parse
 from pegel_broker.config.logins import is_exposed_unnoticed
 from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.node.configuration import checked_config

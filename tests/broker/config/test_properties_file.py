@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from pegel.runtime.parsing import properties_file
+from pegel.text.parsing import properties_file
 from pegel_broker.config.node_config import NodeConfig, NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.network.listeners import advertised_addresses

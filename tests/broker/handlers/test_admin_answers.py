@@ -44,7 +44,7 @@ from pegel.protocol.messages.update_features import (
     UpdateFeaturesRequest,
     UpdateFeaturesResponse,
 )
-from pegel.runtime import turns
+from pegel.runtime.scheduling import turns
 from pegel_broker.handlers import features
 from pegel_broker.handlers.registry import advertised
 from tests.broker.network.sasl_requests import log_in

@@ -7,7 +7,7 @@ from tests.broker.handlers.structs import build, column, each
 
 
 async def test_each_partition_is_trimmed_or_refused_by_itself(monkeypatch):
-    monkeypatch.setattr("pegel.runtime.turns.ELEMENTS_PER_TURN", 1)
+    monkeypatch.setattr("pegel.runtime.scheduling.turns.ELEMENTS_PER_TURN", 1)
     async with running_node() as node:
         await node.create("t", partitions=3)
         client = await node.connect()

@@ -36,7 +36,7 @@ from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequestGroup,
     OffsetFetchResponse,
 )
-from pegel.runtime.steps import ELEMENTS_PER_TURN
+from pegel.runtime.scheduling.steps import ELEMENTS_PER_TURN
 from pegel.security.acl.rules import Rule
 from pegel_broker.handlers import acls, configs, metadata, topics
 from pegel_broker.handlers.request import Request
@@ -150,7 +150,7 @@ async def test_listing_many_acls_does_not_block_the_event_loop(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Writing the longest list takes longer than a broker may go without a heartbeat."""
-    monkeypatch.setattr("pegel.runtime.turns.ELEMENTS_PER_TURN", 2)
+    monkeypatch.setattr("pegel.runtime.scheduling.turns.ELEMENTS_PER_TURN", 2)
     rules = [Rule(2, 3, f"t{n // 2}", "User:a", f"10.0.0.{n}", 3, 3) for n in range(9)]
     image = MetadataImage().apply([record_of(key_of(rule)) for rule in reversed(rules)], 1)
     broker = SimpleNamespace(authorizer=object(), image=image)

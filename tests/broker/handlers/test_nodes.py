@@ -6,7 +6,7 @@ import pegel
 from dev.support.node import running_node
 from pegel.admin.types import NodeDescription
 from pegel.runtime.version import current_version
-from pegel_tools.health.diagnosis import examine
+from pegel_tools.health.collecting.examination import examine
 
 
 async def test_a_single_node_has_no_problems_and_no_redundancy() -> None:

@@ -12,7 +12,7 @@ from pegel.protocol.codec import max_request_elements
 from pegel.protocol.messages import REQUESTS, RESPONSES, describe_configs, list_offsets
 from pegel.protocol.messages.delete_topics import DeleteTopicsRequest
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 from pegel_broker.handlers.old_versions import with_old_versions
 from pegel_broker.handlers.request import Request
 from pegel_controller.metadata.quotas import REQUEST_PERCENTAGE

@@ -17,8 +17,8 @@ from pegel.protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
 )
-from pegel.runtime import turns
-from pegel.runtime.steps import at_once
+from pegel.runtime.scheduling import turns
+from pegel.runtime.scheduling.steps import at_once
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.replication.partition.standing import WAIT
 from pegel_controller.metadata.group_configs import groups_with_configs

@@ -98,7 +98,7 @@ async def load_coordinator(client) -> None:
 
 @pytest.fixture(autouse=True)
 def pause_at_every_step(monkeypatch):
-    monkeypatch.setattr("pegel.runtime.turns.ELEMENTS_PER_TURN", 1)
+    monkeypatch.setattr("pegel.runtime.scheduling.turns.ELEMENTS_PER_TURN", 1)
 
 
 def admit_with(monkeypatch, api, image, turns=0, admit=gate.admit) -> None:

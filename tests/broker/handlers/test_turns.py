@@ -25,7 +25,7 @@ from pegel.protocol.messages.offset_fetch import (
 )
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import ELEMENTS_PER_TURN
+from pegel.runtime.scheduling.steps import ELEMENTS_PER_TURN
 from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import BATCH_COST, stepwise
 from tests.broker.handlers.classic_group_requests import commit, node_with_coordinator

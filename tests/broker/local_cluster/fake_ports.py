@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 
 
 class Anywhere(Ports):

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-import pegel.runtime.log_events
+import pegel.runtime.logging.log_events
 import pegel_broker.node.run
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.networks.free_ports import Ports
 from pegel_broker.local_cluster.add_node import add
 from pegel_broker.local_cluster.layout import REPLICAS, load, plan, settings_before
 
@@ -49,7 +49,7 @@ def test_a_node_that_fails_to_start_is_removed_again(
         (directory / "node-4" / "node.log").write_text("12:00 CRITICAL no port\n")
         return 1
 
-    monkeypatch.setattr(pegel.runtime.log_events, "set_up_logging", lambda *_: None)
+    monkeypatch.setattr(pegel.runtime.logging.log_events, "set_up_logging", lambda *_: None)
     monkeypatch.setattr(pegel_broker.node.run, "run_node", run_node)
     lock = RealDisk().lock(str(directory / "up.lock"))
     before = _files(directory)
@@ -76,7 +76,7 @@ def test_a_spare_takes_the_configured_number_of_replicas(tmp_path, monkeypatch, 
         started.append(settings_before(tmp_path, load(tmp_path))[-1])
         return 0
 
-    monkeypatch.setattr(pegel.runtime.log_events, "set_up_logging", lambda *_: None)
+    monkeypatch.setattr(pegel.runtime.logging.log_events, "set_up_logging", lambda *_: None)
     monkeypatch.setattr(pegel_broker.node.run, "run_node", run_node)
     lock = RealDisk().lock(str(tmp_path / "up.lock"))
     _add(tmp_path, "--controller", *options)

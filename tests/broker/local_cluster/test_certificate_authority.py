@@ -10,7 +10,7 @@ import click
 import pytest
 
 from dev.support.certificates import EXPIRED, prepare
-from pegel.runtime.certificates import certificates_in, present, trust
+from pegel.runtime.tls.certificates import certificates_in, present, trust
 from pegel.security.x509 import read_certificate
 from pegel_broker.local_cluster.certificate_authority import certify, make_authority
 from pegel_broker.local_cluster.up import _tell_dropped

@@ -18,8 +18,8 @@ import pytest
 from pegel.admin.events import ClusterEvent
 from pegel.errors import PegelError
 from pegel.metrics.authenticator import AccessDeniedError, RequestCredentials
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.networks.network import RealNetwork
 from pegel.security.credentials import Scram256
 from pegel_broker.addons.page.faults.load import PARTITION
 from pegel_broker.addons.page.faults.owner import OwnerLogin

@@ -14,8 +14,8 @@ from unittest.mock import Mock
 import click
 import pytest
 
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.free_ports import RANGE, Ports
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.networks.free_ports import RANGE, Ports
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.local_cluster.layout import (
     ARBITER,

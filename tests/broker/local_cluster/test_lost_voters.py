@@ -13,7 +13,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_broker.local_cluster.layout import OBSERVER, Layout, NodeLayout
 from pegel_broker.local_cluster.lost_voters import require_majority
 from pegel_broker.local_cluster.recover_quorum import recover

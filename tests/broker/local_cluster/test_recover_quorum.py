@@ -9,7 +9,7 @@ from unittest.mock import patch
 
 from click.testing import CliRunner
 
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_broker.local_cluster.recover_quorum import recover
 from pegel_broker.membership.known_controllers import write_controllers
 from pegel_controller.raft.log_view import Entry, EntryKind

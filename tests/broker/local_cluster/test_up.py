@@ -8,7 +8,7 @@ from unittest.mock import ANY, MagicMock, Mock
 import pytest
 from click.testing import CliRunner, Result
 
-from pegel.runtime.parsing import properties_file
+from pegel.text.parsing import properties_file
 from pegel_broker.local_cluster import remote_access, up
 from pegel_broker.local_cluster.layout import ARBITER, BOTH, OBSERVER, REPLICAS, load
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER

@@ -19,7 +19,7 @@ from dev.support.logs import (
     read_all,
     settle,
 )
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_broker.log import PartitionLog
 from pegel_broker.log.directory import log_directory
 

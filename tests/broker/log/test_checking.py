@@ -14,7 +14,7 @@ from dev.support.tiers import marked
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.check_replica import Verdict
 from pegel.protocol.record_batch.encode import encode_batch
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_broker.log import CorruptLogError, LogError, PartitionLog, ReadResult
 from pegel_broker.log.checking import segment_check
 from pegel_broker.log.compaction.cleaner import Cleaner

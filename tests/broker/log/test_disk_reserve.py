@@ -7,7 +7,7 @@ import random
 import pytest
 
 from dev.support.tiers import quick_first
-from pegel.runtime.reserved_space import reserve_of
+from pegel.runtime.disks.reserved_space import reserve_of
 from pegel_broker.log.directory.disk_reserve import DiskReserve
 
 TOTAL = 10_000

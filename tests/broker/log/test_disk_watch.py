@@ -7,9 +7,9 @@ import os
 import pytest
 
 from dev.support.logs import NOW, SYNC_QUEUES, TOPIC_ID, Harness, batch, config, drain, settle
-from pegel.runtime.disk import RealDisk, ThreadDiskQueue
-from pegel.runtime.disk_progress import SLOWEST_RATE
-from pegel.runtime.disk_watch import WatchedQueue
+from pegel.runtime.disks.disk import RealDisk, ThreadDiskQueue
+from pegel.runtime.disks.progress import SLOWEST_RATE
+from pegel.runtime.disks.watch import WatchedQueue
 from pegel_broker.log.compaction.cleaner import Cleaner
 
 

@@ -22,7 +22,7 @@ from dev.support.logs import (
     settle,
 )
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.disk import LockedError, RealDisk
+from pegel.runtime.disks.disk import LockedError, RealDisk
 from pegel_broker.log import (
     LogDirectoryError,
     LogError,

@@ -21,10 +21,10 @@ from dev.support.logs import (
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.encode import encode_batch
-from pegel.runtime.disk import SyncError
-from pegel.runtime.disk_retry import TEMPORARY
-from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
-from pegel.runtime.steps import at_once
+from pegel.runtime.disks.disk import SyncError
+from pegel.runtime.disks.reserved_space import RESERVED_SPACE_FILE
+from pegel.runtime.disks.retry import TEMPORARY
+from pegel.runtime.scheduling.steps import at_once
 from pegel_broker.log import LogError, LogManager, PartitionLog
 from pegel_broker.log.checkpoint_files import JOURNAL_FILES
 from pegel_broker.log.compaction.cleaner import Cleaner

@@ -15,7 +15,7 @@ from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel.runtime.disk import RealDisk, ThreadDiskQueue
+from pegel.runtime.disks.disk import RealDisk, ThreadDiskQueue
 from pegel_broker.log import LogManager
 
 pytestmark = [pytest.mark.java]

@@ -7,7 +7,7 @@ import pytest
 from dev.support.damage import damaged_versions
 from dev.support.memory_disk import MemoryDisk
 from pegel.protocol.record_batch import encode_batch
-from pegel.runtime.reserved_space import ReservedSpace
+from pegel.runtime.disks.reserved_space import ReservedSpace
 from pegel_broker.log import checkpoint_files as files
 from pegel_broker.log.errors import CorruptLogError, LogDirectoryError
 from pegel_broker.log.manager.open_directory import (

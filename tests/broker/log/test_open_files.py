@@ -6,7 +6,7 @@ import resource
 
 import pytest
 
-from pegel.runtime.file_limit import raise_limit
+from pegel.runtime.processes.file_limit import raise_limit
 from pegel_broker.log.open_files import OpenFiles, advise_on_connections
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from dev.support.logs import NOW, SYNC_QUEUES, TOPIC_ID, Harness, batch, config, drain, settle
-from pegel.runtime.steps import at_once
+from pegel.runtime.scheduling.steps import at_once
 from pegel_broker.log.directory import segment_budget
 from pegel_broker.log.directory.segment_budget import SegmentBudget
 

@@ -18,8 +18,8 @@ from dev.support.logs import (
 )
 from dev.support.memory_disk import FLUSHES, MemoryDisk
 from dev.support.waiting import until
-from pegel.runtime.disk import SyncError
-from pegel.runtime.sync_threads import SYNCS_AT_ONCE
+from pegel.runtime.disks.disk import SyncError
+from pegel.runtime.disks.sync_threads import SYNCS_AT_ONCE
 from pegel_broker.log.directory import checkpointing, log_directory
 from pegel_broker.log.phases import DirectoryEntries, replace_file, run_all
 from pegel_broker.log.segments.index_files import save_tail

@@ -18,7 +18,7 @@ from dev.support.logs import (
     drain,
     settle,
 )
-from pegel.runtime.disk import SyncError
+from pegel.runtime.disks.disk import SyncError
 from pegel_broker.log.checkpoint_files import (
     JOURNAL_FILES,
     JOURNAL_MARK,

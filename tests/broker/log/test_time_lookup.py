@@ -18,7 +18,7 @@ from dev.support.logs import (
     settle,
 )
 from dev.support.tiers import quick_first
-from pegel.runtime.steps import at_once
+from pegel.runtime.scheduling.steps import at_once
 
 
 @pytest.mark.parametrize("seed", quick_first(range(8), quick=6))

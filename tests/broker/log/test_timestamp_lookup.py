@@ -18,7 +18,7 @@ from dev.support.logs import (
 )
 from pegel.protocol.record_batch import encode_batch, read_header
 from pegel.protocol.record_batch.batch import write_header
-from pegel.runtime.steps import at_once
+from pegel.runtime.scheduling.steps import at_once
 from pegel_broker.log import LogManager, PartitionLog
 from pegel_broker.log.compaction.cleaner import Cleaner
 from pegel_broker.log.segments.start_marker import marker_name

@@ -8,8 +8,8 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.parsing import properties_file
+from pegel.runtime.disks.disk import RealDisk
+from pegel.text.parsing import properties_file
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.local_cluster.layout import (
     BOTH,

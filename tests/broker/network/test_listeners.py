@@ -18,7 +18,7 @@ from pegel.config import ClientOptions
 from pegel.protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 from pegel_broker.config.node_config import ListenerConfig
 from pegel_broker.config.principal import BROKER
 from pegel_broker.handlers.request import Request

@@ -7,7 +7,7 @@ import asyncio
 from dev.support.node import fetch_request, unhurried_node
 from pegel.protocol.codec import decode_request, encode_request, read_request_header
 from pegel.protocol.messages.offset_commit import OffsetCommitRequest, OffsetCommitResponse
-from pegel.runtime.steps import ELEMENTS_PER_TURN
+from pegel.runtime.scheduling.steps import ELEMENTS_PER_TURN
 from pegel_broker.handlers.fetch import fetch
 from pegel_broker.handlers.fetch_items import FetchItems
 from pegel_broker.handlers.request import Request

@@ -11,7 +11,7 @@ from dev.support.node import running_node, unhurried_node
 from dev.support.waiting import until
 from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
-from pegel.runtime.time_slice import TimeSlice
+from pegel.runtime.scheduling.time_slice import TimeSlice
 from pegel_broker.handlers import metadata
 from pegel_broker.network import requests
 

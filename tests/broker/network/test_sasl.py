@@ -30,8 +30,7 @@ from pegel.protocol.messages.write_txn_markers import (
     WriteTxnMarkersResponse,
 )
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.networks.network import RealNetwork
 from pegel.security import scram_exchange
 from pegel.security.scram import (
     MAX_SALT_BYTES,
@@ -40,6 +39,7 @@ from pegel.security.scram import (
     derive_keys,
     salt_password,
 )
+from pegel.text.parsing.addresses import write_address
 from pegel_broker.config.principal import BROKER_USER
 from pegel_broker.security.sasl.sasl import (
     BROKER_MECHANISM,

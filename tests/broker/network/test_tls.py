@@ -17,7 +17,7 @@ import pegel
 from dev.support.certificates import ALICE, AUTHORITY, LOCKED, NODE, RENEWED, STRANGER
 from dev.support.node import NodeUnderTest, running_node
 from pegel.protocol.messages.metadata import MetadataRequest
-from pegel.runtime.handshakes import Cause, HandshakeError
+from pegel.runtime.tls.handshakes import Cause, HandshakeError
 from pegel.security.keystores import read_store
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.security import tls

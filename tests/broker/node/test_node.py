@@ -15,7 +15,7 @@ from dev.support.memory_disk import MemoryDisk
 from dev.support.node import free_port, running_node
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 from pegel_broker.config.node_config import ROLE_BROKER, NodeConfig
 from pegel_broker.membership.cluster_clock import ClusterClock
 from pegel_broker.membership.known_controllers import read_controllers

@@ -14,7 +14,7 @@ import pytest
 
 from dev.support.replicas import TOPIC, TOPIC_ID, Replicas, turns
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.ticks import TICK
+from pegel.runtime.scheduling.ticks import TICK
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.leader.fetch_session import FetchSession
 from pegel_broker.replication.leader.follower_fetch import MAX_PER_FOLLOWER

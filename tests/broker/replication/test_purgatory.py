@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from dev.support.tiers import quick_first
-from pegel.runtime import alarm
+from pegel.runtime.scheduling import alarm
 from pegel_broker.replication import purgatory as module
 from pegel_broker.replication.purgatory import DelayedOperation, Purgatory
 

@@ -15,7 +15,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, iter_batches
 from pegel.protocol.record_batch.batch import HEADER_SIZE
-from pegel.runtime.turn_budget import TurnBudget
+from pegel.runtime.scheduling.turn_budget import TurnBudget
 from pegel_broker.replication.leader import validation_queue
 from pegel_broker.replication.leader.producing import CHECK_SECONDS_PER_TURN
 

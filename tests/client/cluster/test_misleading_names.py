@@ -11,7 +11,7 @@ import pytest
 import pegel
 from dev.support.fake_broker import FakeCluster
 from dev.support.tiers import marked
-from pegel.runtime.addresses import Address
+from pegel.runtime.networks.happy_eyeballs import Address
 from tests.client.consumer.simulated import simulated
 
 # What happens to a connection, unless it goes to a host.
@@ -123,7 +123,7 @@ async def test_a_client_gets_past_an_address_that_only_accepts(monkeypatch):
             async def resolve(name, _port):
                 return [Address(socket.AF_INET, one) for one in places] if name == "both" else []
 
-            monkeypatch.setattr("pegel.runtime.network.resolve", resolve)
+            monkeypatch.setattr("pegel.runtime.networks.network.resolve", resolve)
             monkeypatch.setattr("pegel.cluster.network.attempts._PAUSE_FIRST", 0.01)
             async with pegel.AsyncClient("both") as client:
                 assert "t" in await client.admin.list_topics()

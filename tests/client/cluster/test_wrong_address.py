@@ -7,8 +7,8 @@ import pytest
 import pegel
 from dev.support.fake_broker import FakeCluster
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
-from pegel.runtime.handshakes import Cause, HandshakeError
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
+from pegel.runtime.tls.handshakes import Cause, HandshakeError
 
 
 class Network(RealNetwork):

@@ -10,7 +10,7 @@ import pytest
 
 import pegel
 from dev.support.tiers import marked
-from pegel.runtime.caller import calling_thread
+from pegel.runtime.processes.caller import calling_thread
 from tests.client.consumer.simulated import read, simulated
 from tests.client.sync.served import served
 

@@ -22,8 +22,8 @@ from pegel.metrics.authenticator import (
 )
 from pegel.metrics.http import HttpRequest, HttpServer, text_page
 from pegel.metrics.users_file import REFRESH_INTERVAL, ListedUsers
-from pegel.runtime.disk import ThreadDiskQueue
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.disks.disk import ThreadDiskQueue
+from pegel.runtime.networks.network import RealNetwork
 from pegel.security.password_hashing import HashingLimiter
 from tests.client.metrics.served import Served
 

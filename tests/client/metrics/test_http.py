@@ -16,8 +16,8 @@ import pytest
 from dev.support.waiting import until
 from pegel.metrics import http
 from pegel.metrics.http import MAX_CONNECTIONS, HttpRequest, HttpServer, Page, Route, text_page
-from pegel.runtime.disk import ThreadDiskQueue
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.disks.disk import ThreadDiskQueue
+from pegel.runtime.networks.network import RealNetwork
 from tests.client.metrics.served import Served
 
 GET = b"GET %s HTTP/1.1\r\nhost: x\r\n\r\n"

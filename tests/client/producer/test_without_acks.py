@@ -16,9 +16,9 @@ from pegel.cluster.network.connection import Connection
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_offsets import ListOffsetsRequest
-from pegel.runtime.certificates import present
-from pegel.runtime.encryption import EncryptedNetwork
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
+from pegel.runtime.tls.certificates import present
+from pegel.runtime.tls.encryption import EncryptedNetwork
 from tests.client.consumer.simulated import read, simulated
 from tests.client.producer.harness import OPTIONS, connected, values_in
 from tests.client.sync.served import in_thread

@@ -16,7 +16,7 @@ import uvloop
 
 from pegel.protocol import framing
 from pegel.protocol.framing import FrameProtocol
-from pegel.runtime import time_slice
+from pegel.runtime.scheduling import time_slice
 
 
 @pytest.fixture(autouse=True)

@@ -16,9 +16,9 @@ from unittest.mock import Mock
 import psutil
 import pytest
 
-from pegel.runtime import network
-from pegel.runtime.disk import RealDisk, SyncError
-from pegel.runtime.file_limit import raise_limit
+from pegel.runtime.disks.disk import RealDisk, SyncError
+from pegel.runtime.networks import network
+from pegel.runtime.processes.file_limit import raise_limit
 from pegel_bench.shared.processes import resident_mb
 
 F_FULLFSYNC = 51

@@ -7,7 +7,7 @@ import pytest
 from dev.support.identity import identity_server
 from pegel import AuthenticationError, ClientCredentials, ConnectionFailedError, OAuthBearer
 from pegel.runtime.clock import RealClock
-from pegel.runtime.web import WebError, fetch, wrong_url
+from pegel.runtime.networks.web import WebError, fetch, wrong_url
 from pegel.security import oauth
 
 

@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
 from dev.support.certificates import AUTHORITY, EXPIRED, STRANGER
-from pegel.runtime.certificates import certificates_in
+from pegel.runtime.tls.certificates import certificates_in
 from pegel.security.x509 import (
     Certificate,
     distinguished_name,

@@ -11,7 +11,7 @@ from types import FrameType
 import pytest
 
 from pegel.errors import ClosedError
-from pegel.runtime.caller import calling_thread
+from pegel.runtime.processes.caller import calling_thread
 from pegel.sync import portal as portals
 from pegel.sync.client import Client
 from pegel.sync.portal import Portal

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.network import RealNetwork
-from pegel.runtime.reserved_space import reserve_of
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.disks.reserved_space import reserve_of
+from pegel.runtime.networks.network import RealNetwork
 from pegel.testing.broken_disk import BreakableDisk
 from pegel.testing.broken_links import BreakableNetwork
 from pegel.testing.switches import DELAY_MAX, DiskState, Switches

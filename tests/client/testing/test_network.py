@@ -14,7 +14,7 @@ from dev.support.ipv6 import needs_ipv6
 from dev.support.node import free_port
 from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
-from pegel.runtime.free_ports import HOST
+from pegel.runtime.networks.free_ports import HOST
 from pegel.testing.network import OUTSIDE, FaultyNetwork
 
 WAIT = 120.0

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from pegel.runtime import free_ports
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks import free_ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel.testing import LocalCluster, NodeProcess
 
 

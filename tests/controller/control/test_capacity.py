@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.steps import at_once
+from pegel.runtime.scheduling.steps import at_once
 from pegel_controller.metadata.records import UNBOUNDED, Capacity
 from pegel_controller.metadata.snapshot import decode_snapshot, encode_snapshot
 from pegel_controller.rpc import messages as m

@@ -3,7 +3,7 @@
 import pytest
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.steps import at_once
+from pegel.runtime.scheduling.steps import at_once
 from pegel_controller.metadata.image import RESOURCE_TOPIC
 from pegel_controller.rpc import messages as m
 from tests.controller.control.harness import Harness

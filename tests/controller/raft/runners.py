@@ -10,7 +10,7 @@ from dev.support.disk_queue import LoopDiskQueues
 from dev.support.memory_disk import MemoryDisk
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 from pegel_controller.raft.options import RaftOptions
 from pegel_controller.raft.runner import RaftRunner
 

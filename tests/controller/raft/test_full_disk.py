@@ -8,7 +8,7 @@ import random
 import pytest
 
 from dev.support.memory_disk import MemoryDisk
-from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
+from pegel.runtime.disks.reserved_space import RESERVED_SPACE_FILE
 from tests.controller.raft.runners import single_voter
 
 

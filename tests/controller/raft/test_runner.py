@@ -18,8 +18,8 @@ from dev.support.disk_queue import LoopDiskQueue, LoopDiskQueues
 from dev.support.waiting import until
 from dev.support.world import real_world
 from pegel.runtime.clock import RealClock
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.disks.reserved_space import RESERVED_SPACE_FILE
 from pegel_controller.raft import outbox
 from pegel_controller.raft.errors import NotLeaderError, RaftClosedError
 from pegel_controller.raft.options import RaftOptions

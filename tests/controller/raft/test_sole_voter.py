@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.node import RaftNode
 from pegel_controller.raft.options import RaftOptions

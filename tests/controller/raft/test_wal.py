@@ -9,7 +9,7 @@ import pytest
 
 from dev.support.disk_habits import DiskWithHabits, Habit
 from dev.support.memory_disk import MemoryDisk
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_controller.raft.errors import RaftError
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.ready import HardState, Membership, Snapshot

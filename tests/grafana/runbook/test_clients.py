@@ -19,8 +19,8 @@ from pathlib import Path
 import pegel
 from pegel.errors import ProducerFencedError
 from pegel.protocol.api_keys import ApiKey
-from pegel.runtime.parsing.addresses import parse_address
 from pegel.testing import LocalCluster
+from pegel.text.parsing.addresses import parse_address
 from tests.grafana.load import TOPIC
 from tests.grafana.runbook.trial import Trial, tries
 from tests.grafana.theatre import MARKS, SETTINGS, Scene, slower, watched

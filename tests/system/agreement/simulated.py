@@ -11,7 +11,7 @@ from functools import partial
 from dev.simulation.cluster.cluster import CLIENT_PORT, Cluster, Shape
 from dev.simulation.cluster.kernel import SimLoop
 from dev.simulation.cluster.lifecycle import bring_up
-from pegel.runtime.log_events import Event
+from pegel.runtime.logging.log_events import Event
 from tests.system.agreement.play import PARTITION, Cut, Script, play
 
 SIMULATED_MAX = 600.0  # seconds

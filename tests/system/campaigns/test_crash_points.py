@@ -16,7 +16,7 @@ from dev.campaigns.crash_points.tally import POINTS, CrashPointError, Tally
 from dev.safeguards.patcher import without
 from dev.safeguards.table import SAFEGUARDS
 from dev.support.tiers import marked
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_controller.raft import wal as raft_wal
 from pegel_controller.raft import wal_format
 

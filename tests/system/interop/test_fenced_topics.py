@@ -12,8 +12,8 @@ import pytest
 import pegel
 from dev.support.node import RawClient
 from dev.support.processes import WAIT
-from pegel.runtime.parsing.addresses import parse_address
 from pegel.testing import LocalCluster
+from pegel.text.parsing.addresses import parse_address
 from tests.broker.addons.locks.state_requests import enter, leave
 from tests.system.interop.java_tools import tool
 

@@ -20,7 +20,7 @@ from dev.support.manual import PAGES
 from dev.support.node import free_port
 from dev.support.waiting import wait_until
 from dev.support.world import real_world
-from pegel.runtime.encryption import EncryptedNetwork
+from pegel.runtime.tls.encryption import EncryptedNetwork
 from pegel.runtime.version import current_version
 from pegel.testing import LocalCluster
 from pegel_controller.rpc.framing import RpcError

@@ -35,8 +35,8 @@ from dev.support.processes import (
 )
 from dev.support.waiting import wait_until
 from pegel.admin.types import BrokerDescription, ConfigResourceType
-from pegel.runtime import free_ports
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks import free_ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel.testing import LocalCluster, ProxiedCluster
 from pegel_tools.cli.main import pegel as command
 

@@ -12,7 +12,7 @@ from dev.support.ipv6 import needs_ipv6
 from dev.support.processes import PATIENT
 from pegel.protocol.codec import encode_request
 from pegel.protocol.messages.api_versions import ApiVersionsRequest
-from pegel.runtime.threaded_http import ThreadedHttpServer
+from pegel.runtime.networks.threaded_http import ThreadedHttpServer
 from pegel.testing import LocalCluster
 
 pytestmark = [pytest.mark.process, needs_ipv6]

@@ -21,8 +21,8 @@ import pegel
 from dev.support.certificates import AUTHORITY, NODE
 from dev.support.load import BATCHES, PATIENCE, ConfluentLoad, Load
 from dev.support.node import free_port
-from pegel.runtime.parsing.properties_file import parse
 from pegel.testing import LocalCluster
+from pegel.text.parsing.properties_file import parse
 
 pytestmark = [pytest.mark.process, pytest.mark.nightly]
 

@@ -10,7 +10,7 @@ import pytest
 import pegel
 from dev.support.load import PATIENCE, Load
 from dev.support.upgrades import ROOT, Nodes, sources_of
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel_bench.chaos.releases import PEERS
 from pegel_bench.systems.stutter import stuttering
 

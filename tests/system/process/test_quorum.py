@@ -16,7 +16,7 @@ import pytest
 import pegel
 from dev.support.load import Load, ThreadedLoad
 from dev.support.processes import WAIT, create, view
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel.testing import LocalCluster
 from pegel_broker.local_cluster.layout import BOTH, load
 from tests.system.process.command import cluster_command

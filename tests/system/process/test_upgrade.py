@@ -15,7 +15,7 @@ import pegel
 from dev.support.load import PATIENCE, Load
 from dev.support.upgrades import ROOT, Nodes, roll, sources_of
 from dev.support.waiting import wait_until
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel_bench.chaos.releases import COMMITS, PEERS
 
 pytestmark = [pytest.mark.process, pytest.mark.long]

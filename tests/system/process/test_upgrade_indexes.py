@@ -13,7 +13,7 @@ import pegel
 from dev.support.load import PATIENCE
 from dev.support.upgrades import ROOT, Nodes, sources_of
 from pegel.admin.types import ConfigResourceType
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel_bench.chaos.releases import COMMITS
 
 pytestmark = [pytest.mark.process, pytest.mark.long]

@@ -8,7 +8,7 @@ import pytest
 import pegel
 from dev.support.load import Load
 from dev.support.upgrades import ROOT, Nodes, sources_of
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel_bench.chaos.releases import COMMITS
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_deploy.monitor.processes import status_of

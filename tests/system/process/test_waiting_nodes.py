@@ -10,7 +10,7 @@ import pytest
 
 from dev.support.processes import PATIENT
 from dev.support.waiting import wait_until
-from pegel.runtime.free_ports import Ports
+from pegel.runtime.networks.free_ports import Ports
 from pegel.testing import LocalCluster
 
 pytestmark = [pytest.mark.process, pytest.mark.ci]

@@ -10,9 +10,9 @@ from dev.simulation.cluster.power_cuts import cut_power, write_back
 from dev.simulation.cluster.site_clients import CACHING, read, start_with
 from pegel import TopicPartition
 from pegel.admin.types import ConfigResourceType
-from pegel_tools.health.diagnosis import explain_partitions, find_all_problems
-from pegel_tools.health.elections import RECENT_MS
-from pegel_tools.health.problem import Health, worst
+from pegel_tools.health.collecting.examination import explain_partitions, find_all_problems
+from pegel_tools.health.judging.elections import RECENT_MS
+from pegel_tools.health.judging.problem import Health, worst
 
 
 @pytest.fixture

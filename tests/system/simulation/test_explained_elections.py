@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
-from pegel_tools.health.diagnosis import explain_partitions
+from pegel_tools.health.collecting.examination import explain_partitions
 
 
 def why(site):

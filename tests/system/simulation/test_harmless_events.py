@@ -6,7 +6,7 @@ from dev.simulation.cluster.cluster import CLIENT_PORT, Shape
 from dev.simulation.cluster.faults import cut_for
 from dev.simulation.cluster.story import story
 from dev.support.tiers import marked
-from pegel_tools.health.diagnosis import examine
+from pegel_tools.health.collecting.examination import examine
 
 
 def reset_connections(cluster):

@@ -16,7 +16,7 @@ from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
 from pegel_broker.handlers import transactions as handlers
 from pegel_tools.addons.backups.snapshot import offsets_of_groups
 from pegel_tools.dry_run.features import check_downgrade
-from pegel_tools.health.hanging import abort_all_hanging, search
+from pegel_tools.health.collecting.hanging import abort_all_hanging, search
 
 PLACE = ("t", 0)
 NAMES = [f"name-{number}" for number in range(6)]
@@ -263,7 +263,7 @@ def test_a_coordinator_that_is_unloaded_during_a_list_hides_nothing(monkeypatch)
                 asyncio.get_running_loop().call_soon(load_again)
             return honest(request, shards)
 
-        monkeypatch.setattr("pegel.runtime.turns.ELEMENTS_PER_TURN", 1)
+        monkeypatch.setattr("pegel.runtime.scheduling.turns.ELEMENTS_PER_TURN", 1)
         monkeypatch.setattr(handlers, "_listed", listed)
         assert told.run(_transactions(told.client.admin)) == NAMES
 

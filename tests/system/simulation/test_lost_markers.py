@@ -15,7 +15,7 @@ from pegel.errors import BrokerError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.list_transactions import ListTransactionsRequest
 from pegel_broker.coordinator.lost_ends import transactions as orphans
-from pegel_tools.health.hanging import abort_all_hanging
+from pegel_tools.health.collecting.hanging import abort_all_hanging
 
 TRANSACTIONS = "__transaction_state"
 

@@ -13,8 +13,8 @@ import pytest
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import Story, story
 from dev.support.tiers import marked
-from pegel_tools.health.diagnosis import Examination, examine
-from pegel_tools.health.health import Health, worst
+from pegel_tools.health.collecting.examination import Examination, examine
+from pegel_tools.health.judging.problem import Health, worst
 
 KNOWN_AFTER = 5.0  # seconds; anything earlier is reflected in the answer
 GOES_ON_WITHIN = 6.0

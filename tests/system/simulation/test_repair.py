@@ -22,7 +22,7 @@ from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.log.directory import log_directory
 from pegel_broker.replication.repair import background_pass
 from pegel_broker.replication.repair.decision import REPAIRS_MAX, Obstacle
-from pegel_tools.health.diagnosis import explain_partitions, find_all_problems
+from pegel_tools.health.collecting.examination import explain_partitions, find_all_problems
 
 VALUES = [b"order %02d: 100 euros" % number for number in range(20)]
 FILE = f"{LOGS}/t-0/{0:020d}.log"

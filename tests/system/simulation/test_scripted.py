@@ -12,7 +12,7 @@ from dev.simulation.cluster.story import Story, story
 from dev.support.tiers import marked
 from pegel import TopicPartition
 from pegel.protocol.partitioning import partition_for
-from pegel.runtime.reserved_space import RESERVED_SPACE_FILE
+from pegel.runtime.disks.reserved_space import RESERVED_SPACE_FILE
 from pegel_broker.replication.partition.partition import Leader
 
 

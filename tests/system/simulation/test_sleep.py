@@ -6,8 +6,8 @@ import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
 from dev.simulation.cluster.site_clients import commit, committed, read, start_with
-from pegel_tools.health.diagnosis import find_all_problems
-from pegel_tools.health.problem import Health
+from pegel_tools.health.collecting.examination import find_all_problems
+from pegel_tools.health.judging.problem import Health
 
 EIGHT_DAYS_MS = 8 * 86_400_000
 OFTEN = {

@@ -14,7 +14,7 @@ from dev.simulation.cluster.story import story
 from pegel.admin.events import PARTITION_CHANGED
 from pegel.admin.types import ConfigResourceType
 from pegel_controller.rpc.node_messages import ProcessorLoad
-from pegel_tools.health.diagnosis import examine, explain_partitions
+from pegel_tools.health.collecting.examination import examine, explain_partitions
 
 SLOW = 3
 

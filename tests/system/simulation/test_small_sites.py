@@ -13,8 +13,8 @@ from dev.simulation.cluster.site_clients import CACHING, PLACE, commit, committe
 from dev.simulation.cluster.wrong_clocks import YEAR_MS
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
-from pegel_tools.health.diagnosis import find_all_problems
-from pegel_tools.health.problem import Health, Problem
+from pegel_tools.health.collecting.examination import find_all_problems
+from pegel_tools.health.judging.problem import Health, Problem
 
 DISK_BYTES, RECORD_BYTES = 12_000_000, 500_000
 

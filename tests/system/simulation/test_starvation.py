@@ -14,7 +14,7 @@ from dev.support.tiers import marked
 from pegel.cluster.network.connection import Connection
 from pegel.errors import ConnectionFailedError
 from pegel.protocol.messages.describe_cluster import DescribeClusterRequest
-from pegel.runtime import encryption
+from pegel.runtime.tls import encryption
 from pegel.security.tls import client_contexts
 from pegel_broker.network.listener import ClientListener
 from pegel_broker.node.broker_part import BrokerPart

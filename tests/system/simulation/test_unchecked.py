@@ -16,10 +16,15 @@ from pegel.errors import ConnectionFailedError, PegelError, RequestTimeoutError,
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
-from pegel_tools.health import reading
-from pegel_tools.health.diagnosis import diagnose_group, examine, explain_partitions, find_obstacles
-from pegel_tools.health.problem import Health, worst
-from pegel_tools.health.unchecked import Gaps
+from pegel_tools.health.collecting import requests as reading
+from pegel_tools.health.collecting.examination import (
+    diagnose_group,
+    examine,
+    explain_partitions,
+    find_obstacles,
+)
+from pegel_tools.health.collecting.gaps import Gaps
+from pegel_tools.health.judging.problem import Health, worst
 from tests.tools.refusals import refuse
 
 TIMEOUT = 0.6

@@ -28,9 +28,9 @@ from pegel.admin.admin import Admin
 from pegel.config import ClientOptions
 from pegel.errors import PegelError, RequestTimeoutError
 from pegel_tools.addons.page.live import Live
-from pegel_tools.health import health
-from pegel_tools.health.diagnosis import examine
-from pegel_tools.health.health import REBALANCE_SECONDS
+from pegel_tools.health.collecting.examination import examine
+from pegel_tools.health.judging.checks import brokers as health
+from pegel_tools.health.judging.checks.groups import REBALANCE_SECONDS
 
 TRUE_AFTER = 2
 # Lines that fit on the first screen of a phone (``test_page_in_browser.py``).

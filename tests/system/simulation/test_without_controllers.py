@@ -34,7 +34,11 @@ from pegel_broker.monitoring.http.views import readiness
 from pegel_broker.replication.leader.list_offsets import LATEST
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.partition.standing import SERVE, WAIT
-from pegel_tools.health.diagnosis import describe_without_controller, examine, explain_partitions
+from pegel_tools.health.collecting.examination import (
+    describe_without_controller,
+    examine,
+    explain_partitions,
+)
 
 FOR_EVER = 1e6
 NO_CONTROLLER = "brokers do not answer this request while no controller is active"

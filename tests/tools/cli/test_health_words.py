@@ -3,7 +3,7 @@
 from pegel.admin.types import PartitionDescription
 from pegel_tools.cli.cluster.events import _can_lose
 from pegel_tools.cli.monitoring.explain import _print_one
-from pegel_tools.health.explain import explain_partition
+from pegel_tools.health.wording.partitions import explain_partition
 
 
 def test_a_topic_keeps_its_spelling_and_an_empty_timeline_has_no_heading(capsys):

@@ -15,8 +15,8 @@ from click.testing import CliRunner
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import story
 from pegel import AsyncClient
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.networks.network import RealNetwork
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.voters import Membership
 from pegel_controller.raft.wal import WriteAheadLog

@@ -13,8 +13,8 @@ import pegel
 from dev.support.certificates import ALICE, AUTHORITY, ELSEWHERE, EXPIRED, NODE, STRANGER
 from dev.support.node import free_port
 from pegel.config import ClientOptions
-from pegel.runtime.encryption import EncryptedNetwork
-from pegel.runtime.web import WebError, fetch
+from pegel.runtime.networks.web import WebError, fetch
+from pegel.runtime.tls.encryption import EncryptedNetwork
 from pegel.security.tls import client_contexts
 from pegel_bench.load.access import of_librdkafka
 from pegel_bench.load.encryption import encrypt_all, tls_settings

@@ -3,10 +3,10 @@
 from dev.simulation.cluster.story import story
 from pegel.admin.types import PartitionLag
 from pegel_broker.monitoring.metrics.group_lag import INTERVAL
-from pegel_tools.health import health
-from pegel_tools.health.diagnosis import diagnose_group, find_all_problems
-from pegel_tools.health.health import GroupState, group_problems
-from pegel_tools.health.unchecked import Gaps
+from pegel_tools.health.collecting.examination import diagnose_group, find_all_problems
+from pegel_tools.health.collecting.gaps import Gaps
+from pegel_tools.health.judging.checks import groups as checks
+from pegel_tools.health.judging.checks.groups import GroupState, group_problems
 
 LONG = 3 * INTERVAL
 PLACE = ("t", 0)
@@ -33,7 +33,7 @@ def _said(told):
 
 
 def test_only_a_group_that_leaves_old_records_unread_is_named(monkeypatch):
-    monkeypatch.setattr(health, "UNREAD_SECONDS", LONG)
+    monkeypatch.setattr(checks, "UNREAD_SECONDS", LONG)
     with story() as told:
         _begin(told)
         for offset in range(3):
@@ -46,7 +46,7 @@ def test_only_a_group_that_leaves_old_records_unread_is_named(monkeypatch):
 
 
 def test_the_coordinator_tells_a_rested_group_from_a_slow_one(monkeypatch):
-    monkeypatch.setattr(health, "UNREAD_SECONDS", LONG)
+    monkeypatch.setattr(checks, "UNREAD_SECONDS", LONG)
     with story() as told:
         _begin(told)
         told.pass_time(LONG)

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from pegel.admin.types import QuorumDescription, QuorumReplica
-from pegel_tools.health.health import quorum_problems
+from pegel_tools.health.judging.checks.quorum import quorum_problems
 from pegel_tools.health.local_nodes import NOWHERE, LocalNodes, local_nodes
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.balance.model import BrokerLoad, PartitionLoad, Plan, PlanError
 from pegel_tools.balance.placement import Placement

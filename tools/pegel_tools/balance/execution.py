@@ -16,7 +16,7 @@ from pegel.admin.admin import Admin
 from pegel.client import AsyncClient
 from pegel.errors import PegelError
 from pegel.runtime.clock import Clock
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.balance.limit import read_limit, set_limit
 from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad, PlanError

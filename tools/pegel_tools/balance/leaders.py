@@ -15,7 +15,7 @@ from collections import Counter, deque
 from collections.abc import Callable, Collection, Container, Iterator, Sequence
 from typing import NamedTuple
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.balance.placement import Placement
 
 # Maximum number of searches for chains in one stage; each may examine all of its partitions.

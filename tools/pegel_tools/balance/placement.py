@@ -6,7 +6,7 @@ from collections import Counter, deque
 from collections.abc import Iterator, Sequence
 from heapq import heapify, heappop, heappush
 
-from pegel.runtime.plurals import joined
+from pegel.text.plurals import joined
 from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad, Plan, PlanError, shares
 
 

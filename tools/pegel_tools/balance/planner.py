@@ -25,7 +25,7 @@ from heapq import heapify, heappop, heappush
 from itertools import chain
 from statistics import fmean
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.balance.leaders import can_lead_evenly, spread_leaders
 from pegel_tools.balance.model import (

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from pegel.admin.types import ClusterDescription, QuorumDescription
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.plurals import counted
+from pegel.text.parsing.addresses import write_address
+from pegel.text.plurals import counted
 from pegel_tools.balance.model import BrokerLoad, PartitionLoad, PlanError
 from pegel_tools.balance.planner import beyond_repair
-from pegel_tools.health.sparing import name_topics
+from pegel_tools.health.judging.sparing import name_topics
 
 
 def lost_node(

@@ -7,10 +7,10 @@ from collections.abc import Awaitable, Callable, Mapping
 from pegel.admin.admin import Admin
 from pegel.admin.types import OPEN_STATES
 from pegel.client import AsyncClient
-from pegel.runtime.plurals import counted
-from pegel_tools.health.addon_checks import FEATURE_CHECKS
-from pegel_tools.health.groups_in_use import groups_in_use
-from pegel_tools.health.listings import listed_transactions
+from pegel.text.plurals import counted
+from pegel_tools.health.collecting.addon_checks import FEATURE_CHECKS
+from pegel_tools.health.collecting.groups_in_use import groups_in_use
+from pegel_tools.health.collecting.listings import listed_transactions
 
 
 async def _open_transactions(admin: Admin, timeout: float) -> str:

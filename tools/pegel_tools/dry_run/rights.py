@@ -15,7 +15,7 @@ from pegel.protocol.messages.describe_cluster import DescribeClusterRequest, Des
 from pegel.protocol.messages.describe_groups import DescribeGroupsRequest, DescribeGroupsResponse
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 from pegel.security.acl.rules import Operation
-from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.health.collecting.optional_apis import if_supported
 
 _METADATA_WITH_RIGHTS = 8
 # Later versions report no rights for a group that is missing, or is not a classic one.

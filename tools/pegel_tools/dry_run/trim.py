@@ -6,10 +6,10 @@ from pegel.admin.types import PartitionDescription
 from pegel.client import AsyncClient
 from pegel.errors import AuthorizationError, BrokerError, PegelError
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.plurals import no_partition
+from pegel.text.plurals import no_partition
 from pegel.types import TopicPartition
 from pegel_tools.dry_run.leaders import require_leaders
-from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.health.collecting.optional_apis import if_supported
 
 
 async def delete_records(

@@ -26,7 +26,7 @@ from pegel.monitoring.leaders import Leader, LeaderQuestions, leaders_in
 from pegel.monitoring.speed import Speeds
 from pegel.protocol.messages.list_groups import ListGroupsRequest, ListGroupsResponse
 from pegel.protocol.messages.metadata import MetadataResponse, MetadataResponseTopic
-from pegel.runtime.parsing.addresses import write_address
+from pegel.text.parsing.addresses import write_address
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.exporter")

@@ -8,8 +8,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.free_ports import HOST
+from pegel.runtime.disks.disk import RealDisk
+from pegel.runtime.networks.free_ports import HOST
 
 DATA_DIR = "pegel-data"
 

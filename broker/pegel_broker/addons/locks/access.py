@@ -10,7 +10,7 @@ from typing import Protocol, TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
-from pegel.runtime.timeouts import BroadcastEvent, time_limit
+from pegel.runtime.scheduling.timeouts import BroadcastEvent, time_limit
 from pegel_broker.addons.locks.batcher import RequestBatcher
 from pegel_broker.addons.locks.pacing import LargeReadPacing, SmallReadPacing
 from pegel_broker.addons.locks.watches import StateWatches

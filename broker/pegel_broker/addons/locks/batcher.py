@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Generic, TypeVar
 
-from pegel.runtime.timeouts import end_tasks, refuse
+from pegel.runtime.scheduling.timeouts import end_tasks, refuse
 
 T = TypeVar("T")
 R = TypeVar("R")

@@ -11,7 +11,7 @@ from collections.abc import Callable
 from pegel.metrics.access import Access
 from pegel.metrics.http_types import HttpRequest, Page, json_page
 from pegel.metrics.site import SiteRequest, Stream
-from pegel.runtime.threads import in_thread
+from pegel.runtime.processes.threads import in_thread
 from pegel_broker.extension.addon import AddOnSite, SiteContext
 from pegel_broker.monitoring.http.access import access_of
 from pegel_tools.addons.page.paths import BODY_MAX, is_for_page

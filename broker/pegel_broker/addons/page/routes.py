@@ -14,9 +14,9 @@ from pegel.errors import PegelError
 from pegel.metrics.access import Access
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime import Clock
-from pegel.runtime.parsing.addresses import write_address
 from pegel.runtime.version import current_version
 from pegel.security.credentials import Credentials
+from pegel.text.parsing.addresses import write_address
 from pegel_broker.addons.page.registry_settings import REGISTRY_URL, REGISTRY_USER
 from pegel_broker.addons.page.viewers import ViewersClients
 from pegel_broker.config.node_config import NodeConfig

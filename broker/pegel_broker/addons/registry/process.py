@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 import click
 
-from pegel.runtime.free_ports import HOST, Ports
-from pegel.runtime.own_programs import module_command
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.networks.free_ports import HOST, Ports
+from pegel.runtime.processes.own_programs import module_command
+from pegel.text.parsing.addresses import write_address
 from pegel_tools.addons.registry.extra import missing_extra
 
 DEFAULT_PORT = 8081

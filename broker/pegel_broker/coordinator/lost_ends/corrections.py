@@ -6,7 +6,7 @@ import logging
 from collections import deque
 
 from pegel.runtime import Clock
-from pegel.runtime.log_events import Event
+from pegel.runtime.logging.log_events import Event
 
 _log = logging.getLogger("pegel.broker")
 

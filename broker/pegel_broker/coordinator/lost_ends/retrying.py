@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
-from pegel.runtime.timeouts import end_tasks, time_limit
+from pegel.runtime.scheduling.timeouts import end_tasks, time_limit
 
 # Minimum and maximum seconds between two rounds.
 PAUSE_MIN, PAUSE_MAX = 0.05, 10.0

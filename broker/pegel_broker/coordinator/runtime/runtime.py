@@ -31,9 +31,9 @@ from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime import Clock
-from pegel.runtime.alarm import Alarm
-from pegel.runtime.log_events import Event
-from pegel.runtime.plurals import counted
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.alarm import Alarm
+from pegel.text.plurals import counted
 from pegel_broker.coordinator.runtime import replaying
 from pegel_broker.coordinator.runtime.effects import (
     TOO_LARGE,

@@ -17,7 +17,7 @@ from collections.abc import Callable
 from typing import Generic, Protocol, TypeVar
 
 from pegel.runtime import Clock
-from pegel.runtime.ticks import TICK, next_tick
+from pegel.runtime.scheduling.ticks import TICK, next_tick
 from pegel_broker.coordinator.runtime import replaying
 from pegel_broker.coordinator.runtime.effects import StateMachine
 

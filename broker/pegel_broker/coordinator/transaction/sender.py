@@ -15,9 +15,9 @@ from typing import NamedTuple
 
 from pegel.errors import PegelError
 from pegel.protocol.messages.write_txn_markers import WriteTxnMarkersResponse
-from pegel.runtime.alarm import Alarm
 from pegel.runtime.clock import Clock
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.alarm import Alarm
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel.types import TopicPartition
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.runtime.runtime import CoordinatorRuntime

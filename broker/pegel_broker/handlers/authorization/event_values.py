@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from pegel.protocol.messages.describe_events import DescribedEvent, DescribeEventsResponse
-from pegel.runtime.secret_settings import HIDDEN
 from pegel.security.acl.rules import CLUSTER_NAME, Operation, Resource
+from pegel.text.secret_settings import HIDDEN
 from pegel_broker.handlers.authorization.authorized_request import AuthorizedRequest, after
 from pegel_broker.handlers.request import Answer
 from pegel_controller.metadata.group_configs import group_of

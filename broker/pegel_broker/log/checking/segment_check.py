@@ -8,8 +8,8 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import TypeVar
 
-from pegel.runtime.disk import Buffer, Disk
-from pegel.runtime.disk_retry import is_temporary, unless_full
+from pegel.runtime.disks.disk import Buffer, Disk
+from pegel.runtime.disks.retry import is_temporary, unless_full
 from pegel_broker.log.checking.index_check import IndexCheck
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.directory.log_directory import LogDirectory

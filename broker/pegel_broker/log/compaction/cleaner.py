@@ -19,9 +19,9 @@ from types import MappingProxyType
 from typing import TypeVar
 
 from pegel.runtime import World
-from pegel.runtime.disk import DiskQueue
-from pegel.runtime.disk_retry import is_temporary
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.disks.disk import DiskQueue
+from pegel.runtime.disks.retry import is_temporary
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel_broker.log.checking.segment_check import SegmentCheck
 from pegel_broker.log.compaction import decisions
 from pegel_broker.log.compaction.compaction_pass import CompactionPass, GivenUpError, Step

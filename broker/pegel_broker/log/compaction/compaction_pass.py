@@ -9,8 +9,8 @@ from typing import Protocol, TypeVar
 
 from pegel.protocol.record_batch.batch import read_header
 from pegel.protocol.record_batch.compression import CorruptBatchError
-from pegel.runtime.disk_retry import is_temporary
-from pegel.runtime.timeouts import shielded
+from pegel.runtime.disks.retry import is_temporary
+from pegel.runtime.scheduling.timeouts import shielded
 from pegel_broker.log.compaction import decisions
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.partition_log import PartitionLog

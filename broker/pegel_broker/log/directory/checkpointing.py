@@ -13,9 +13,9 @@ from functools import partial
 from itertools import chain, islice
 from random import Random
 
-from pegel.runtime.disk import Disk
-from pegel.runtime.disk_retry import unless_full
-from pegel.runtime.sync_threads import SYNCS_AT_ONCE
+from pegel.runtime.disks.disk import Disk
+from pegel.runtime.disks.retry import unless_full
+from pegel.runtime.disks.sync_threads import SYNCS_AT_ONCE
 from pegel_broker.log.checkpoint_files import (
     CLEANER_FILE,
     DELETING_FILE,

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from math import inf
 
-from pegel.runtime.reserved_space import AUTOMATIC, reserve_of
+from pegel.runtime.disks.reserved_space import AUTOMATIC, reserve_of
 
 
 class _Gate:

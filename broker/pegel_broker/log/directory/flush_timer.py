@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from pegel.runtime.alarm import Alarm
+from pegel.runtime.scheduling.alarm import Alarm
 
 
 class FlushTimer:

@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterable
 from contextlib import suppress
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.checkpoint_files import renamed_directory_name
 from pegel_broker.log.log_folders import is_log_file, names_in
 

@@ -14,10 +14,10 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 
-from pegel.runtime.callbacks import ignore
-from pegel.runtime.disk_progress import note_progress
-from pegel.runtime.disk_retry import is_temporary
-from pegel.runtime.log_events import Event
+from pegel.runtime.disks.progress import note_progress
+from pegel.runtime.disks.retry import is_temporary
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.callbacks import ignore
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.phases import LOGS_AT_ONCE
 

@@ -10,8 +10,8 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, TypeVar
 
-from pegel.runtime.disk import Disk
-from pegel.runtime.disk_retry import is_temporary
+from pegel.runtime.disks.disk import Disk
+from pegel.runtime.disks.retry import is_temporary
 from pegel_broker.log.phases import LOGS_AT_ONCE, Phases, Work, run_together
 
 T = TypeVar("T")

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from pegel.runtime.disk import File
-from pegel.runtime.disk_retry import RetryingDiskQueue
+from pegel.runtime.disks.disk import File
+from pegel.runtime.disks.retry import RetryingDiskQueue
 from pegel_broker.log.segments.segment import Segment
 
 # A file stays open while a response is being sent from it, even if its segment has been removed. At

@@ -9,10 +9,10 @@ from math import isfinite
 from typing import Protocol
 
 from pegel.runtime import Clock
-from pegel.runtime.disk import Disk, DiskResult
-from pegel.runtime.disk_retry import RetryingDiskQueue
-from pegel.runtime.log_events import Event
-from pegel.runtime.reserved_space import ReservedSpace
+from pegel.runtime.disks.disk import Disk, DiskResult
+from pegel.runtime.disks.reserved_space import ReservedSpace
+from pegel.runtime.disks.retry import RetryingDiskQueue
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.log.config import ROLL_BYTES_MIN
 from pegel_broker.log.directory.disk_reserve import DiskReserve
 from pegel_broker.log.journal.journal import Journal

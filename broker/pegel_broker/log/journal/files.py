@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import closing
 
-from pegel.runtime.disk import Disk, File
+from pegel.runtime.disks.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
     JOURNAL_FILES,
     JOURNAL_MARK,

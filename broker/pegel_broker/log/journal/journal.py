@@ -18,10 +18,10 @@ from functools import partial
 from typing import Final
 
 from pegel.runtime import World
-from pegel.runtime.callbacks import ignore
-from pegel.runtime.disk import DiskResult
-from pegel.runtime.disk_progress import expect_sync
-from pegel.runtime.disk_retry import RETRY_MIN, RetryingDiskQueue, is_temporary
+from pegel.runtime.disks.disk import DiskResult
+from pegel.runtime.disks.progress import expect_sync
+from pegel.runtime.disks.retry import RETRY_MIN, RetryingDiskQueue, is_temporary
+from pegel.runtime.scheduling.callbacks import ignore
 from pegel_broker.log.journal.files import EMPTY_BYTES, JournalFiles, growth_after
 from pegel_broker.log.journal.format import (
     BLOCK,

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from uuid import UUID
 
 from pegel.protocol.record_batch.batch import read_header
-from pegel.runtime.disk import Disk, File
+from pegel.runtime.disks.disk import Disk, File
 from pegel_broker.log.checkpoint_files import JOURNAL_FILES, UNREPLAYED_FILE
 from pegel_broker.log.journal import format as journal_format
 from pegel_broker.log.journal.files import is_marked, laps_of_files

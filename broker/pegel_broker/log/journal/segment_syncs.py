@@ -13,9 +13,9 @@ from functools import partial
 from typing import Protocol
 
 from pegel.runtime import World
-from pegel.runtime.disk import DiskResult
-from pegel.runtime.disk_progress import expect_sync
-from pegel.runtime.disk_retry import RetryingDiskQueue
+from pegel.runtime.disks.disk import DiskResult
+from pegel.runtime.disks.progress import expect_sync
+from pegel.runtime.disks.retry import RetryingDiskQueue
 from pegel_broker.log.phases import Phases, run_all
 
 _log = logging.getLogger("pegel.broker")

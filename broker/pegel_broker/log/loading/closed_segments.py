@@ -9,7 +9,7 @@ from contextlib import closing
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.protocol.record_batch.kernel import OFFSET_ENTRY, Run
-from pegel.runtime.disk import Disk, File
+from pegel.runtime.disks.disk import Disk, File
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.segments import recovery

@@ -16,9 +16,9 @@ from typing import NamedTuple
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.protocol.record_batch.kernel import Run
-from pegel.runtime.disk import Disk, File
-from pegel.runtime.disk_retry import unless_full
-from pegel.runtime.log_events import Event
+from pegel.runtime.disks.disk import Disk, File
+from pegel.runtime.disks.retry import unless_full
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.log.checkpoint_files import (
     COMPACTED_FILE,
     LEADER_EPOCH_CHECKSUM_FILE,

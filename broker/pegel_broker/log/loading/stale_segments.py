@@ -11,8 +11,8 @@ import logging
 from collections.abc import Sequence
 from contextlib import closing
 
-from pegel.runtime.disk import Disk
-from pegel.runtime.log_events import Event
+from pegel.runtime.disks.disk import Disk
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.log.checkpoint_files import (
     LOG_SUFFIX,
     PARTITION_METADATA_FILE,

@@ -12,8 +12,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Sequence
 
-from pegel.runtime.disk import Disk
-from pegel.runtime.disk_retry import unless_full
+from pegel.runtime.disks.disk import Disk
+from pegel.runtime.disks.retry import unless_full
 from pegel_broker.log.checkpoint_files import (
     TRANSACTION_CHECKSUM_SUFFIX,
     TRANSACTION_INDEX_SUFFIX,

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
 from pegel_broker.log.segments.segment import read_if_there, remove_leftover
 

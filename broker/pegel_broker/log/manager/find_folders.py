@@ -6,7 +6,7 @@ import logging
 from collections.abc import Container
 from dataclasses import dataclass, field
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.checkpoint_files import (
     DELETED_DIRECTORY_SUFFIX,
     STRAY_DIRECTORY_SUFFIX,

@@ -10,9 +10,9 @@ from functools import partial
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Disk, World
-from pegel.runtime.disk_watch import WatchedQueue
-from pegel.runtime.reserved_space import AUTOMATIC
-from pegel.runtime.steps import Steps
+from pegel.runtime.disks.reserved_space import AUTOMATIC
+from pegel.runtime.disks.watch import WatchedQueue
+from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.log.checkpoint_files import (
     HIGH_WATERMARK_FILE,
     META_PROPERTIES_FILE,

@@ -10,7 +10,7 @@ from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_hea
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.protocol.record_batch.control import read_marker
 from pegel.protocol.record_batch.kernel import Run, details_of
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.phases import DirectoryEntries, Phases
 from pegel_broker.log.producers.producer_state import ProducerTable, batches_to_apply

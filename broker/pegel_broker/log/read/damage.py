@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 
-from pegel.runtime.log_events import Event
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.log.checkpoint_files import parse_segment_name
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.errors import CorruptLogError

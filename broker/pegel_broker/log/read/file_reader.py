@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import Callable
 from functools import partial
 
-from pegel.runtime.disk import Buffer, File
-from pegel.runtime.turn_budget import TurnBudget
+from pegel.runtime.disks.disk import Buffer, File
+from pegel.runtime.scheduling.turn_budget import TurnBudget
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.read.checked_read import CheckedRead
 from pegel_broker.log.read.file_slice import FileSlice

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from pegel.protocol.schema import Buffer
-from pegel.runtime.disk import DiskResult
-from pegel.runtime.disk_retry import is_temporary
+from pegel.runtime.disks.disk import DiskResult
+from pegel.runtime.disks.retry import is_temporary
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.read.read_queue import ReadQueue
 from pegel_broker.log.segments.batch_check import BatchCheck

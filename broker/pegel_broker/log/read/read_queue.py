@@ -8,8 +8,8 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.disk import DiskResult
-from pegel.runtime.disk_retry import is_temporary
+from pegel.runtime.disks.disk import DiskResult
+from pegel.runtime.disks.retry import is_temporary
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.errors import CorruptLogError, LogError, MissingSegmentError
 from pegel_broker.log.read.damage import note_damage, segment_of

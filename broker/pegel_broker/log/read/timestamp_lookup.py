@@ -7,7 +7,7 @@ from functools import partial
 from operator import attrgetter
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.read.read_queue import ReadQueue
 from pegel_broker.log.results import TimestampOffset
 from pegel_broker.log.segments.index_lookup import (

@@ -11,7 +11,7 @@ from pegel.protocol.record_batch.batch import (
 )
 from pegel.protocol.record_batch.kernel import CHECKSUMS, DETAILS, GAPS, UNLIMITED, Run
 from pegel.runtime.checksum import crc32c
-from pegel.runtime.disk import Buffer
+from pegel.runtime.disks.disk import Buffer
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.leader_epochs import NO_EPOCH, LeaderEpochs
 from pegel_broker.log.segments.batch_cursor import BatchCursor, overlap_problem

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import errno
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.segments.segment import remove_if_there
 
 _HELD = (errno.EACCES, errno.EPERM, errno.EBUSY, errno.ETXTBSY)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import closing
 
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.checkpoint_files import (
     OFFSET_INDEX_SUFFIX,
     TIME_INDEX_SUFFIX,

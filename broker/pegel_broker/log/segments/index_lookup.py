@@ -15,7 +15,7 @@ from functools import partial
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, MAGIC, BatchHeader, read_header
 from pegel.protocol.record_batch.kernel import OFFSET_ENTRY, TIME_ENTRY
-from pegel.runtime.disk import Disk
+from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.segments.index import (
     find_indexed_byte,

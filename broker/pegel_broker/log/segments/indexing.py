@@ -10,8 +10,8 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from pegel.protocol.record_batch.kernel import OFFSET_ENTRY, Run
-from pegel.runtime.disk import Disk
-from pegel.runtime.log_events import Event
+from pegel.runtime.disks.disk import Disk
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.log.checkpoint_files import OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX
 from pegel_broker.log.segments import recovery
 from pegel_broker.log.segments.index import OFFSET_ENTRY_SIZE, SegmentIndex, last_time_entry

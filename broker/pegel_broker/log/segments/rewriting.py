@@ -14,7 +14,7 @@ from pegel.protocol.record_batch.batch import (
 )
 from pegel.protocol.record_batch.compression import Buffer
 from pegel.protocol.record_batch.kernel import CHECKSUMS, DETAILS, GAPS
-from pegel.runtime.disk import Disk, File
+from pegel.runtime.disks.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
     LOG_SUFFIX,
     OFFSET_INDEX_SUFFIX,

@@ -10,7 +10,7 @@ import threading
 from collections.abc import Iterable, Iterator
 
 from pegel.protocol.mypyc_support import mypyc_attr
-from pegel.runtime.disk import Disk, File, SyncError
+from pegel.runtime.disks.disk import Disk, File, SyncError
 from pegel_broker.log.checkpoint_files import (
     LOG_SUFFIX,
     OFFSET_INDEX_SUFFIX,

@@ -17,8 +17,8 @@ import re
 from collections.abc import Iterable
 from contextlib import suppress
 
-from pegel.runtime.disk import Disk
-from pegel.runtime.disk_retry import unless_full
+from pegel.runtime.disks.disk import Disk
+from pegel.runtime.disks.retry import unless_full
 
 _NAME = re.compile(r"before-(\d{20})\.deleted\Z")
 _TRIM_NAME = re.compile(r"(\d{20})\.start\.deleted\Z")

@@ -6,7 +6,7 @@ import asyncio
 import gc
 from itertools import count
 
-from pegel.runtime.callbacks import ignore
+from pegel.runtime.scheduling.callbacks import ignore
 from pegel_broker.log.checkpoint_files import (
     DELETED_DIRECTORY_SUFFIX,
     STRAY_DIRECTORY_SUFFIX,

@@ -11,9 +11,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
-from pegel.runtime.callbacks import ignore
-from pegel.runtime.disk import Disk, File
-from pegel.runtime.disk_retry import unless_full
+from pegel.runtime.disks.disk import Disk, File
+from pegel.runtime.disks.retry import unless_full
+from pegel.runtime.scheduling.callbacks import ignore
 from pegel_broker.log.checkpoint_files import (
     OFFSET_INDEX_SUFFIX,
     TIME_INDEX_SUFFIX,

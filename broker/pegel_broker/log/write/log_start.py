@@ -10,9 +10,9 @@ from functools import partial
 from itertools import groupby
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
-from pegel.runtime.callbacks import ignore
-from pegel.runtime.disk import Disk
-from pegel.runtime.log_events import Event
+from pegel.runtime.disks.disk import Disk
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.callbacks import ignore
 from pegel_broker.log.checking.segment_check import SegmentCheck
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints

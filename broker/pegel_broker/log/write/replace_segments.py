@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import Sequence
 from functools import partial
 
-from pegel.runtime.disk import DiskResult
-from pegel.runtime.disk_retry import is_temporary
+from pegel.runtime.disks.disk import DiskResult
+from pegel.runtime.disks.retry import is_temporary
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.directory.leftovers import in_one_step
 from pegel_broker.log.producers.aborted_transactions import replaced_between

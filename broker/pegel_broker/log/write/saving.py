@@ -13,9 +13,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from pegel.runtime.callbacks import ignore
-from pegel.runtime.disk import Disk
-from pegel.runtime.log_events import Event
+from pegel.runtime.disks.disk import Disk
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.callbacks import ignore
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
 from pegel_broker.log.phases import Phases, replace_file
 from pegel_broker.log.producers.aborted_transactions import entries_from

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pegel.metrics.access import Access
-from pegel.runtime.parsing.addresses import is_loopback
+from pegel.text.parsing.addresses import is_loopback
 from pegel_broker.config.node_config import NodeConfig
 
 _OPEN = {

@@ -98,7 +98,7 @@ class _MetricsPage:
         from prometheus_client import GC_COLLECTOR
 
         from pegel.metrics.exposition import Writer, wants_openmetrics
-        from pegel.runtime.portable_process import process_collector
+        from pegel.runtime.processes.portable_process import process_collector
 
         node = self._components()
         clock, process_stats = node.clock, node.process_stats

@@ -12,9 +12,9 @@ from collections.abc import Iterable, Iterator
 from pegel.metrics.http import HttpRequest, Page, json_page
 from pegel.monitoring.accepted import Accepted, accepted
 from pegel.runtime.clock import give_way
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.plurals import counted
 from pegel.runtime.version import current_version
+from pegel.text.parsing.addresses import write_address
+from pegel.text.plurals import counted
 from pegel_broker.coordinator.group.registry import state_of, type_of
 from pegel_broker.monitoring.http.access import may_show_groups
 from pegel_broker.monitoring.metrics.components import NodeComponents

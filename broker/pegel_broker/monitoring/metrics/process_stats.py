@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 from pegel.metrics import Histogram
 from pegel.metrics.histogram import SHORT_SECONDS
 from pegel.runtime import World
-from pegel.runtime.ticks import TICK, next_tick
+from pegel.runtime.scheduling.ticks import TICK, next_tick
 
 if TYPE_CHECKING:
     from pegel.runtime import DiskQueue
-    from pegel.runtime.disk import Disk
+    from pegel.runtime.disks.disk import Disk
     from pegel_broker.log.manager.log_manager import LogManager
 
 # Detects everything that blocks the loop for longer, and some shorter stalls. A multiple of Raft's

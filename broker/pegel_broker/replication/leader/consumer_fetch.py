@@ -8,7 +8,7 @@ from itertools import count
 from typing import Any, TypeVar
 
 from pegel.protocol.mypyc_support import Forwarded
-from pegel.runtime.timeouts import retrieve
+from pegel.runtime.scheduling.timeouts import retrieve
 from pegel_broker.replication.leader.quiet_partitions import QuietPartitions
 from pegel_broker.replication.leader.reading import (
     AccumulatedBytes,

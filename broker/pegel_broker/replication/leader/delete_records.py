@@ -8,7 +8,7 @@ from functools import partial
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Clock
-from pegel.runtime.log_events import Event
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.log.errors import LogError
 from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.partition.delayed_operations import DelayedDeleteRecords

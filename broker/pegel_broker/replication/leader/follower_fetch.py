@@ -34,8 +34,8 @@ from typing import ClassVar, TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.mypyc_support import Forwarded
-from pegel.runtime.log_events import Event
-from pegel.runtime.ticks import last_tick
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.ticks import last_tick
 from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.leader.fetch_session import (
     FetchSession,

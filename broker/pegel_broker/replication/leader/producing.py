@@ -9,7 +9,7 @@ from pegel.protocol.mypyc_support import Forwarded
 from pegel.protocol.record_batch.batch import CODEC_MASK
 from pegel.protocol.record_batch.control import EndMarker
 from pegel.runtime import Clock
-from pegel.runtime.turn_budget import TurnBudget
+from pegel.runtime.scheduling.turn_budget import TurnBudget
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import AppendResult
 from pegel_broker.log.validation import ATTRIBUTES_AT, CheckedBatch, check_if_quick

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.runtime import World
-from pegel.runtime.disk import DiskQueue, DiskResult
+from pegel.runtime.disks.disk import DiskQueue, DiskResult
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.results import AppendResult
 from pegel_broker.log.validation import (

@@ -21,7 +21,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
-from pegel.runtime.timeouts import BroadcastEvent, end_tasks
+from pegel.runtime.scheduling.timeouts import BroadcastEvent, end_tasks
 from pegel_broker.replication.partition.lease import Lease
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.partition import Leader

@@ -9,8 +9,8 @@ from collections.abc import Callable
 from uuid import UUID
 
 from pegel.runtime import Clock
-from pegel.runtime.log_events import Event
-from pegel.runtime.plurals import counted
+from pegel.runtime.logging.log_events import Event
+from pegel.text.plurals import counted
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.log.partition_log import PartitionLog

@@ -6,7 +6,7 @@ import logging
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Clock
-from pegel.runtime.log_events import Event
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.replication.follower.fetchers import ReplicaFetchers
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
 from pegel_broker.replication.partition.partition import Follower, Leader, State

@@ -11,9 +11,9 @@ from typing import TypeVar
 
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Clock
-from pegel.runtime.log_events import Event
-from pegel.runtime.ticks import TICK, next_tick
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.ticks import TICK, next_tick
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel_broker.replication.partition.follower_links import FollowerLinks
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.pace import ReplicaPace

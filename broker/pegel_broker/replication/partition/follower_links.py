@@ -14,8 +14,8 @@ from collections import defaultdict
 from collections.abc import Mapping
 from enum import IntEnum, auto
 
-from pegel.runtime.pauses import Pauses
-from pegel.runtime.ticks import TICK
+from pegel.runtime.scheduling.pauses import Pauses
+from pegel.runtime.scheduling.ticks import TICK
 from pegel_controller.control.probation import Probation
 
 # The first time a follower is removed from the ISR for being silent, it may rejoin as soon as it

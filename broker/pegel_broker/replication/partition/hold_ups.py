@@ -14,7 +14,7 @@ from collections import deque
 from dataclasses import dataclass, field
 from statistics import median_high
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_controller.control.probation import Probation
 
 # Hold-ups are remembered for this many seconds.

@@ -14,8 +14,8 @@ from math import inf
 from typing import NamedTuple
 
 from pegel.runtime import Clock
-from pegel.runtime.pauses import paused_for
-from pegel.runtime.ticks import TICK
+from pegel.runtime.scheduling.pauses import paused_for
+from pegel.runtime.scheduling.ticks import TICK
 from pegel_broker.replication.partition.follower_links import FollowerLinks
 from pegel_broker.replication.partition.hold_ups import HoldUps
 from pegel_broker.replication.partition.isr import UNKNOWN_END

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from pegel.runtime.pauses import paused_for
+from pegel.runtime.scheduling.pauses import paused_for
 
 # Seconds between two queries to the same broker. One such interval is a round.
 ROUND_SECONDS = 0.2

@@ -8,8 +8,8 @@ import logging
 from collections.abc import Callable
 
 from pegel.runtime import Clock
-from pegel.runtime.log_events import Event
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel_broker.log.log_check import LogCheck
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.replication.repair.journal import Journal, Progress

@@ -11,7 +11,7 @@ import asyncio
 import logging
 
 from pegel.protocol.messages.check_replica import Verdict
-from pegel.runtime.log_events import Event
+from pegel.runtime.logging.log_events import Event
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.repair.decision import Obstacle
 from pegel_broker.replication.repair.old_files import would_be_kept

@@ -8,7 +8,7 @@ from collections.abc import Coroutine
 from itertools import islice
 
 from pegel.runtime import Clock
-from pegel.runtime.timeouts import end_tasks, shielded
+from pegel.runtime.scheduling.timeouts import end_tasks, shielded
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.succession import Succession

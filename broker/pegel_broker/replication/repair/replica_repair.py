@@ -9,8 +9,8 @@ from dataclasses import dataclass
 
 from pegel.protocol.messages.check_replica import CheckReplicaResponse, Verdict
 from pegel.runtime import Clock
-from pegel.runtime.log_events import Event
-from pegel.runtime.timeouts import shielded
+from pegel.runtime.logging.log_events import Event
+from pegel.runtime.scheduling.timeouts import shielded
 from pegel_broker.log.errors import LogError
 from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.succession import Succession

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from pegel.protocol.messages.check_replica import Verdict
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel_broker.log.checking.segment_check import at_full_speed
 from pegel_broker.log.log_check import LogCheck
 from pegel_broker.log.partition_log import PartitionLog

@@ -9,9 +9,9 @@ from collections.abc import Callable
 from math import inf
 
 from pegel.runtime.clock import Clock
-from pegel.runtime.threads import in_thread
-from pegel.runtime.timeouts import shielded, time_limit
-from pegel.runtime.web import WebError
+from pegel.runtime.networks.web import WebError
+from pegel.runtime.processes.threads import in_thread
+from pegel.runtime.scheduling.timeouts import shielded, time_limit
 from pegel.security.revocation import load_settled
 from pegel_broker.security.sasl.tokens import (
     IssuerKey,

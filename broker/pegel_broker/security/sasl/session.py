@@ -19,7 +19,7 @@ from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.sasl_authenticate import SaslAuthenticateResponse
 from pegel.protocol.messages.sasl_handshake import SaslHandshakeResponse
-from pegel.runtime.log_events import Event, LogLimit
+from pegel.runtime.logging.log_events import Event, LogLimit
 from pegel.security.password_hashing import HashingLimiter
 from pegel.security.scram import Mechanism
 from pegel_broker.config.principal import ANONYMOUS, BROKER, principal_of_user

@@ -11,9 +11,9 @@ from pegel.addons.locks.places import Kind
 from pegel.addons.locks.session import TTL_MAX, TTL_MIN, own_name
 from pegel.addons.locks.state import State
 from pegel.addons.locks.turns import Contender, Contest
+from pegel.arguments.checks import check_number, check_text
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.keep_alive import HeartbeatRunner
-from pegel.runtime.arguments import check_number, check_text
 
 
 class Locks:

@@ -8,9 +8,9 @@ from contextlib import suppress
 
 from pegel.addons.locks.places import Place
 from pegel.addons.locks.session import Session
+from pegel.arguments.checks import as_timeout
 from pegel.errors import LockError, LockLostError
-from pegel.runtime.arguments import as_timeout
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 
 
 class Loss:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TypeVar
 
+from pegel.arguments.checks import as_timeout
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.unanswered import explain_silence, needing_controller
@@ -24,7 +25,6 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionResponse,
 )
 from pegel.protocol.shared_state import OperationKind, SessionRequestKind
-from pegel.runtime.arguments import as_timeout
 
 R = TypeVar("R", StateTransactionResponse, StateSessionResponse)
 

@@ -19,8 +19,8 @@ from pegel.errors import ClosedError, PegelError, to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.state_session import StateSessionRequest, StateSessionResponse
 from pegel.protocol.shared_state import SessionRequestKind
-from pegel.runtime.alarm import Alarm
-from pegel.runtime.plurals import span
+from pegel.runtime.scheduling.alarm import Alarm
+from pegel.text.plurals import span
 
 _log = logging.getLogger("pegel.state")
 

@@ -21,11 +21,11 @@ from pegel.addons.locks.entries import (
 from pegel.addons.locks.ownership import Ownership
 from pegel.addons.locks.requests import StateRequests
 from pegel.addons.locks.watching import Watch, Watches
+from pegel.arguments.integers import as_int
 from pegel.errors import OffsetOutOfRangeError, PegelError
 from pegel.protocol.messages.state_transaction import StateOperation, StateTransactionRequest
 from pegel.protocol.messages.watch_state import StateRange
 from pegel.protocol.shared_state import OperationKind
-from pegel.runtime.integers import as_int
 
 T = TypeVar("T")
 

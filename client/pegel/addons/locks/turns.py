@@ -15,6 +15,7 @@ from pegel.addons.locks.places import Kind, Place
 from pegel.addons.locks.requests import StateRequests
 from pegel.addons.locks.session import Session, Sessions
 from pegel.addons.locks.watching import Watch, Watches
+from pegel.arguments.checks import as_timeout, check_number
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.errors import ClosedError, LockError, LockTimeoutError, OffsetOutOfRangeError, PegelError
@@ -24,10 +25,9 @@ from pegel.protocol.messages.state_transaction import (
     StateTransactionResponse,
 )
 from pegel.protocol.messages.watch_state import StateRange, WatchStateResponse
-from pegel.runtime.arguments import as_timeout, check_number
-from pegel.runtime.caller import calling_task, calling_thread
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import end_tasks, shielded, time_limit
+from pegel.runtime.processes.caller import calling_task, calling_thread
+from pegel.runtime.scheduling.timeouts import end_tasks, shielded, time_limit
+from pegel.text.plurals import span
 
 _log = logging.getLogger("pegel.state")
 

@@ -15,7 +15,7 @@ from pegel.admin.group_kinds import GroupPosition
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, list_offsets
 from pegel.errors import BrokerError
-from pegel.runtime.iso_duration import duration_ms
+from pegel.text.parsing.iso_duration import duration_ms
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

@@ -17,7 +17,7 @@ from pegel.addons.queues.job import Job, Outcome
 from pegel.addons.queues.member import Place
 from pegel.addons.queues.share_session import Acknowledgement, ShareSession
 from pegel.errors import PegelError
-from pegel.runtime.timeouts import BroadcastEvent, time_limit_at
+from pegel.runtime.scheduling.timeouts import BroadcastEvent, time_limit_at
 
 _log = logging.getLogger("pegel.consumer")
 

@@ -18,7 +18,7 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatRequest,
     ShareGroupHeartbeatResponse,
 )
-from pegel.runtime.timeouts import end_tasks, time_limit
+from pegel.runtime.scheduling.timeouts import end_tasks, time_limit
 
 _log = logging.getLogger("pegel.consumer")
 

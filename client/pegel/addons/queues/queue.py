@@ -20,7 +20,7 @@ from pegel.addons.queues.supply import JobSupply
 from pegel.cluster.ending import AFTER_ANY_EXCEPTION, closing, leave_block
 from pegel.cluster.overlapping_closes import OverlappingCloses
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError
-from pegel.runtime.timeouts import retrieve
+from pegel.runtime.scheduling.timeouts import retrieve
 
 _log = logging.getLogger("pegel.consumer")
 

@@ -16,10 +16,10 @@ from pegel.addons.queues.supply import JobSupply
 from pegel.addons.queues.work_options import WorkOptions
 from pegel.addons.queues.worker import StopEvent, Worker
 from pegel.admin.admin import Admin
+from pegel.arguments.checks import check_text
 from pegel.cluster.cluster import Cluster
 from pegel.config import ProducerOptions
 from pegel.producer.producer import Producer
-from pegel.runtime.arguments import check_text
 from pegel.types import check_topic_name
 
 

@@ -29,7 +29,7 @@ from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
 from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, decode_batch
 from pegel.protocol.record_batch.batch import iter_batches, unreadable
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 
 _log = logging.getLogger("pegel.consumer")
 

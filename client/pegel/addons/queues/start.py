@@ -21,7 +21,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST
 from pegel.cluster.network.pool import Endpoint
 from pegel.errors import BrokerError, GroupError, PegelError
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

@@ -26,8 +26,8 @@ from pegel.cluster.list_offsets import find_stable_ends
 from pegel.cluster.patience import Ending
 from pegel.consumer.fetching.open_transactions import REPORT_AFTER, OpenTransactions
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, in_words
-from pegel.runtime.plurals import counted
-from pegel.runtime.timeouts import end_tasks, time_limit
+from pegel.runtime.scheduling.timeouts import end_tasks, time_limit
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from random import Random
 
-from pegel.runtime.arguments import check_number, check_whole
-from pegel.runtime.integers import convert_fields, with_ints
+from pegel.arguments.checks import check_number, check_whole
+from pegel.arguments.integers import convert_fields, with_ints
 
 # Each pause varies by up to this fraction, so that jobs that failed together are not retried
 # together.

@@ -30,11 +30,11 @@ from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.ending import cause_of, current_ending, ending_as
 from pegel.cluster.patience import Ending
 from pegel.errors import ClosedError, PegelError, TopicNotFoundError
-from pegel.runtime.caller import running_callback
-from pegel.runtime.plurals import counted, span
-from pegel.runtime.sigterm import SIGTERM
-from pegel.runtime.timeouts import BroadcastEvent, end_tasks
-from pegel.runtime.untrusted_text import visible
+from pegel.runtime.processes.caller import running_callback
+from pegel.runtime.processes.sigterm import SIGTERM
+from pegel.runtime.scheduling.timeouts import BroadcastEvent, end_tasks
+from pegel.text.plurals import counted, span
+from pegel.text.untrusted_text import visible
 
 _log = logging.getLogger("pegel.worker")
 

@@ -13,7 +13,7 @@ from referencing import Registry, Resource
 from referencing.jsonschema import DRAFT7
 
 from pegel.addons.schemas.registry import Source
-from pegel.runtime.formats import to_json
+from pegel.formats import to_json
 
 
 def json_writer(source: Source, before: bytes) -> Callable[[Any], bytes]:

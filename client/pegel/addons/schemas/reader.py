@@ -19,7 +19,7 @@ from pegel.addons.schemas.registry import (
 )
 from pegel.errors import SchemaRegistryError
 from pegel.runtime import Clock
-from pegel.runtime.threads import in_thread
+from pegel.runtime.processes.threads import in_thread
 
 # Seconds for everything decoded in one call: a person is waiting.
 SECONDS_MAX = 4.0

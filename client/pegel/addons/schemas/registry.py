@@ -12,7 +12,7 @@ from urllib.parse import quote, unquote, urlsplit, urlunsplit
 
 from pegel.errors import SchemaRegistryError
 from pegel.runtime.clock import RealClock, give_way
-from pegel.runtime.web import WebError, fetch, wrong_url
+from pegel.runtime.networks.web import WebError, fetch, wrong_url
 
 # Seconds allowed for fetching a schema with all of its references.
 TIMEOUT = 3.0

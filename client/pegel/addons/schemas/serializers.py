@@ -25,9 +25,9 @@ from pegel.addons.schemas.registry import Registry, SilentRegistryError, Source
 from pegel.addons.schemas.schema_text import avro_json, without_mark
 from pegel.consumer.reading.deserialized import SchemaDeserializer
 from pegel.errors import SchemaRegistryError
+from pegel.formats import from_json
 from pegel.producer.serializers import Field, TopicSerializer
 from pegel.runtime.clock import RealClock
-from pegel.runtime.formats import from_json
 from pegel.types import Headers
 
 if TYPE_CHECKING:

@@ -18,7 +18,7 @@ from functools import partial
 from pegel.cluster.network.connection import Connection
 from pegel.errors import ConnectionFailedError, PegelError
 from pegel.runtime import Clock
-from pegel.runtime.addresses import SKIPPED_ADDRESSES
+from pegel.runtime.networks.happy_eyeballs import SKIPPED_ADDRESSES
 
 # Seconds of silence before the second attempt, and the factor for each further pause. Six attempts
 # begin within 10 seconds, which is the default time-out of connections and of commands.

@@ -32,15 +32,20 @@ from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersions
 from pegel.protocol.non_ignorable import UnsupportedFieldError
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
-from pegel.runtime.encryption import speaks_tls
-from pegel.runtime.handshakes import PASSING, Cause, HandshakeError
-from pegel.runtime.network import can_tell_losses, discard_unsent, is_unheard, unacknowledged_bytes
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import refuse, time_limit, within
+from pegel.runtime.networks.network import (
+    can_tell_losses,
+    discard_unsent,
+    is_unheard,
+    unacknowledged_bytes,
+)
+from pegel.runtime.scheduling.timeouts import refuse, time_limit, within
+from pegel.runtime.tls.encryption import speaks_tls
+from pegel.runtime.tls.handshakes import PASSING, Cause, HandshakeError
 from pegel.runtime.version import NUMBER
 from pegel.security.credentials import Credentials
 from pegel.security.tls import ADVICE
+from pegel.text.parsing.addresses import write_address
+from pegel.text.plurals import span
 
 M = TypeVar("M", bound=Message)
 

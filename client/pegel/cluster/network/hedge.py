@@ -18,7 +18,7 @@ from pegel.errors import (
     hides_refusal,
     is_shut_out,
 )
-from pegel.runtime.timeouts import retrieve
+from pegel.runtime.scheduling.timeouts import retrieve
 
 T = TypeVar("T")
 

@@ -27,11 +27,11 @@ from pegel.config import ClientOptions
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, client_user
 from pegel.protocol.schema import Message
 from pegel.runtime import Clock, Network
-from pegel.runtime.limited_log import LimitedLog
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import cancellations, retrieve, shielded, time_limit
+from pegel.runtime.logging.limited_log import LimitedLog
+from pegel.runtime.scheduling.timeouts import cancellations, retrieve, shielded, time_limit
 from pegel.security.credentials import PasswordCredentials
+from pegel.text.parsing.addresses import write_address
+from pegel.text.plurals import span
 
 M = TypeVar("M", bound=Message)
 

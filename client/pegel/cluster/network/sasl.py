@@ -15,8 +15,7 @@ from pegel.protocol.messages.sasl_authenticate import (
 )
 from pegel.protocol.messages.sasl_handshake import SaslHandshakeRequest, SaslHandshakeResponse
 from pegel.protocol.schema import Message
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.threads import in_thread
+from pegel.runtime.processes.threads import in_thread
 from pegel.security.credentials import (
     MECHANISMS,
     Credentials,
@@ -25,6 +24,7 @@ from pegel.security.credentials import (
 )
 from pegel.security.scram import Mechanism
 from pegel.security.scram_exchange import ScramClient, ScramError
+from pegel.text.parsing.addresses import write_address
 
 # The first version with SaslAuthenticate requests and error messages (KIP-152).
 _HANDSHAKE_VERSION = 1

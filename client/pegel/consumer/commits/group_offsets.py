@@ -41,9 +41,9 @@ from pegel.consumer.reading.progress import Progress, RewindPoint
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.errors import NoOffsetError, PegelError, RequestTimeoutError
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.caller import has_failed, has_finished
-from pegel.runtime.limited_log import LimitedLog, some
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.logging.limited_log import LimitedLog, some
+from pegel.runtime.processes.caller import has_failed, has_finished
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

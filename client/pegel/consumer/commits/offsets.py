@@ -7,6 +7,7 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import asynccontextmanager, suppress
 
+from pegel.arguments.integers import with_ints
 from pegel.cluster.cancelled_tasks import on_cancelled
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.metadata import Metadata
@@ -29,9 +30,8 @@ from pegel.protocol.messages.offset_fetch import (
     OffsetFetchResponse,
 )
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitResponse
-from pegel.runtime.integers import with_ints
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import BroadcastEvent, time_limit, time_limit_at
+from pegel.runtime.scheduling.timeouts import BroadcastEvent, time_limit, time_limit_at
+from pegel.text.plurals import span
 from pegel.types import CommittedOffset, TopicPartition, as_partition
 
 _log = logging.getLogger("pegel.consumer")

@@ -12,8 +12,8 @@ import logging
 from collections.abc import Callable, Iterable
 
 from pegel.cluster.cluster import Cluster
-from pegel.runtime.limited_log import LimitedLog
-from pegel.runtime.timeouts import BroadcastEvent, end_tasks
+from pegel.runtime.logging.limited_log import LimitedLog
+from pegel.runtime.scheduling.timeouts import BroadcastEvent, end_tasks
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

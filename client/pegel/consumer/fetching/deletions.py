@@ -9,7 +9,7 @@ from pegel.cluster.list_offsets import EARLIEST
 from pegel.cluster.metadata import Metadata
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.protocol.schema import NULL_UUID
-from pegel.runtime.limited_log import some
+from pegel.runtime.logging.limited_log import some
 
 _log = logging.getLogger("pegel.consumer")
 

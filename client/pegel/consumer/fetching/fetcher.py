@@ -38,7 +38,7 @@ from pegel.protocol.messages.fetch import FetchRequest, FetchResponse, Partition
 from pegel.protocol.record_batch import CorruptBatchError
 from pegel.protocol.record_batch.batch import advise_on_damage
 from pegel.protocol.schema import NULL_UUID, Message
-from pegel.runtime.timeouts import BroadcastEvent
+from pegel.runtime.scheduling.timeouts import BroadcastEvent
 from pegel.types import TopicPartition
 
 _WATCH_INTERVAL = 0.2

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from pegel.consumer.subscription import PartitionState
 from pegel.runtime.clock import Clock
-from pegel.runtime.limited_log import LimitedLog
+from pegel.runtime.logging.limited_log import LimitedLog
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

@@ -32,8 +32,8 @@ from pegel.protocol.messages.offset_for_leader_epoch import (
     OffsetForLeaderPartition,
     OffsetForLeaderTopic,
 )
-from pegel.runtime.limited_log import some
-from pegel.runtime.plurals import no_partition
+from pegel.runtime.logging.limited_log import some
+from pegel.text.plurals import no_partition
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

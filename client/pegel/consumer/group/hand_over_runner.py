@@ -22,8 +22,8 @@ from pegel.consumer.members.member_steps import Revoke, Take
 from pegel.consumer.reading.progress import Progress
 from pegel.consumer.subscription import Subscription
 from pegel.errors import CommitFailedError, GroupError
-from pegel.runtime.limited_log import some
-from pegel.runtime.timeouts import BroadcastEvent, time_limit
+from pegel.runtime.logging.limited_log import some
+from pegel.runtime.scheduling.timeouts import BroadcastEvent, time_limit
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

@@ -12,9 +12,9 @@ from dataclasses import dataclass
 
 from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.patience import SHORT_WAIT
-from pegel.runtime.caller import Caller, acting_for, current_caller, running_callback
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import cancellations, time_limit
+from pegel.runtime.processes.caller import Caller, acting_for, current_caller, running_callback
+from pegel.runtime.scheduling.timeouts import cancellations, time_limit
+from pegel.text.plurals import span
 from pegel.types import TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

@@ -47,8 +47,8 @@ from pegel.consumer.topics import Topics
 from pegel.errors import CommitFailedError, GroupError, PegelError
 from pegel.metrics.clients import ConsumerStats
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.limited_log import LimitedLog
-from pegel.runtime.timeouts import time_limit, time_limit_at
+from pegel.runtime.logging.limited_log import LimitedLog
+from pegel.runtime.scheduling.timeouts import time_limit, time_limit_at
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

@@ -13,7 +13,7 @@ from pegel.consumer.commits.offsets import Keep
 from pegel.consumer.commits.topic_ids import TopicIds
 from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.errors import GroupError, PegelError
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel.types import CommittedOffset, TopicPartition
 
 

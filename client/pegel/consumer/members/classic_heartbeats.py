@@ -23,7 +23,7 @@ from pegel.protocol.messages.leave_group import (
     MemberIdentity,
 )
 from pegel.runtime import Clock
-from pegel.runtime.plurals import span
+from pegel.text.plurals import span
 
 _log = logging.getLogger("pegel.consumer")
 

@@ -24,7 +24,7 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
     TopicPartitions,
 )
 from pegel.protocol.wire import cheap_elements
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 
 _JOINS, _LEAVES, _WILL_RETURN = 0, -1, -2  # member epochs with a meaning
 # First pause after a new assignment, and how fast it grows to the usual interval: partitions that

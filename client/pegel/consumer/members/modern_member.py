@@ -26,7 +26,7 @@ from pegel.protocol.messages.consumer_group_heartbeat import (
     Assignment,
     ConsumerGroupHeartbeatResponse,
 )
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 
 _log = logging.getLogger("pegel.consumer")
 _TAKEOVER_SESSIONS = 1.5  # sessions, for another consumer with the same instance id to end

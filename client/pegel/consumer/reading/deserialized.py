@@ -15,7 +15,7 @@ from typing import Any, Generic, TypeVar
 from pegel.errors import DeserializationError, PegelError, in_words
 from pegel.protocol.record_batch import RecordColumns
 from pegel.protocol.record_batch.fields import RecordFields
-from pegel.runtime.threads import in_thread
+from pegel.runtime.processes.threads import in_thread
 from pegel.types import ConsumerBatch, ConsumerRecord, Headers, K, V
 
 T = TypeVar("T")

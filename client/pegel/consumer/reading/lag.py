@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from pegel.arguments.integers import as_int, with_ints
 from pegel.consumer.reading.progress import Progress
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
-from pegel.runtime.integers import as_int, with_ints
 from pegel.types import TopicPartition
 
 

@@ -15,7 +15,7 @@ from pegel.consumer.fetching.completed_fetch import columns_from
 from pegel.consumer.reading.cursor import Cursor, Reader, nowhere
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.errors import ConcurrentReadError
-from pegel.runtime.caller import Caller, current_caller
+from pegel.runtime.processes.caller import Caller, current_caller
 from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")

@@ -10,7 +10,7 @@ from functools import partial, wraps
 from inspect import Signature, iscoroutinefunction, isfunction, signature
 from typing import Any, TypeVar
 
-from pegel.runtime.arguments import check_function, check_number, check_text, check_whole
+from pegel.arguments.checks import check_function, check_number, check_text, check_whole
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
 

@@ -18,8 +18,7 @@ from pegel.errors import GroupNotFoundError, PegelError, TopicNotFoundError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
-from pegel.runtime.plurals import counted, span
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.testing.suite import real_time
 from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.control import Request
@@ -34,6 +33,7 @@ from pegel.testing.suite.session import CALL_TIMEOUT, Session
 from pegel.testing.suite.state.leaders import leader_of
 from pegel.testing.suite.state.members import coordinator_of, expel
 from pegel.testing.suite.state.retention import let_time_pass
+from pegel.text.plurals import counted, span
 from pegel.types import TopicPartition
 
 __tracebackhide__ = True  # pytest shows the line of the test instead

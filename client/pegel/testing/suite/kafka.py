@@ -15,8 +15,7 @@ from typing import Any, TypeVar
 from pegel.producer.checks import unchanged_timestamps
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.plurals import span
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.testing.suite import real_time
 from pegel.testing.suite.argument_checks import checked
 from pegel.testing.suite.faults import Faults
@@ -48,6 +47,7 @@ from pegel.testing.suite.state.snapshots import EMPTY, CachedState, State, new_n
 from pegel.testing.suite.verdicts import timeline
 from pegel.testing.suite.verdicts.deliveries import Deliveries
 from pegel.testing.suite.verdicts.history import NOTED_BYTES_MAX, History
+from pegel.text.plurals import span
 from pegel.types import ConsumerRecord
 
 __tracebackhide__ = True  # pytest shows the line of the test instead

@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from threading import Timer
 
 from pegel.protocol.api_keys import APIS, ApiKey
-from pegel.runtime.plurals import ordinal
 from pegel.testing.suite.faults import Faults
 from pegel.testing.suite.messages.plan import RequestInTransit
 from pegel.testing.suite.messages.shares import accepts
 from pegel.testing.suite.session import FaultUnavailableError
+from pegel.text.plurals import ordinal
 
 CALM = "calm"
 NOT_RUN = "not run: the test already fails without a fault"

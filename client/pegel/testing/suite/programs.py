@@ -20,10 +20,10 @@ from traceback import clear_frames
 from types import FrameType
 from typing import Any, TypeVar, cast
 
-from pegel.runtime.callbacks import ignore
-from pegel.runtime.plurals import span
+from pegel.runtime.scheduling.callbacks import ignore
 from pegel.sync.portal import Portal
 from pegel.testing.suite import real_time
+from pegel.text.plurals import span
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
 

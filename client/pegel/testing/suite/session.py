@@ -12,8 +12,7 @@ from typing import Any, NoReturn, TypeVar
 from pegel.client import AsyncClient
 from pegel.config import parse_bootstrap
 from pegel.errors import PegelError
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel.testing.suite import real_time
 from pegel.testing.suite.messages.events import Exchange, OnNote
 from pegel.testing.suite.messages.names import Names
@@ -26,6 +25,7 @@ from pegel.testing.suite.stable.entrance import Entrance
 from pegel.testing.suite.state.queues import begin_with_the_first
 from pegel.testing.suite.state.snapshots import CachedState, new_names
 from pegel.testing.suite.state.values import delete_values
+from pegel.text.parsing.addresses import write_address
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
 

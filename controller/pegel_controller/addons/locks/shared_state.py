@@ -15,7 +15,7 @@ import msgpack
 
 from pegel.protocol.immutable import immutable
 from pegel.protocol.shared_state import ELECTIONS, LOCKS, resource_of
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_controller.addons.locks.sorted_map import SortedMap
 from pegel_controller.addons.locks.window import Window
 from pegel_controller.metadata.extension import ExtensionState

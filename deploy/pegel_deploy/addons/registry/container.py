@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel.security import jaas
 from pegel.security.keystores import read_store
 from pegel_broker.config.node_config import PROTOCOLS

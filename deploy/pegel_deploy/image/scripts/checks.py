@@ -6,7 +6,7 @@ import argparse
 from contextlib import closing
 from pathlib import Path
 
-from pegel.runtime.parsing.addresses import write_address
+from pegel.text.parsing.addresses import write_address
 from pegel_deploy.image.scripts.connecting import Say, ScriptError, attempts, client_for, parser_of
 from pegel_deploy.image.zookeeper import ZooKeeper, accepts_connections
 

@@ -13,8 +13,8 @@ from pathlib import Path
 import click
 
 import pegel
-from pegel.runtime.parsing.pairs import split_pair
 from pegel.runtime.version import current_version
+from pegel.text.parsing.pairs import split_pair
 from pegel_deploy.image.conventions import ContainerError
 from pegel_deploy.image.forming import UnreachableError
 from pegel_deploy.image.zookeeper import ZooKeeper

@@ -17,7 +17,7 @@ from typing import Any
 
 from dev.campaigns.programs.engines.stage import SMALL_JVM, Stage, numbers, require, three_brokers
 from dev.campaigns.runner import TIMEOUT, say, until
-from pegel.runtime.free_ports import HOST
+from pegel.runtime.networks.free_ports import HOST
 from pegel.testing import ClusterError
 from pegel_bench.systems import kafka
 

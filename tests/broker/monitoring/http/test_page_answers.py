@@ -18,7 +18,7 @@ from dev.support.schema_registry import schema_registry
 from pegel import AsyncClient, Plain
 from pegel.metrics.access import Access
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 from pegel_broker.config.node_config import ListenerConfig
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_tools.addons.page.serve import new_page_server

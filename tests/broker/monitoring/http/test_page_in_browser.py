@@ -12,7 +12,7 @@ import pytest
 from dev.support.browser import open_page
 from dev.support.node import produce, records, running_node
 from pegel.admin.types import LogDir
-from pegel_tools.health.verdict import ClusterFacts, judge, verdict_document
+from pegel_tools.health.judging.verdict import ClusterFacts, judge, verdict_document
 from tests.tools.health.descriptions import cluster, topic
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from dev.support.node import free_port, running_node
 from dev.support.waiting import until
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 from pegel_broker.config.node_config import ROLE_CONTROLLER, NodeConfig
 from pegel_broker.log import LogManager
 from pegel_broker.monitoring.metrics import process_stats

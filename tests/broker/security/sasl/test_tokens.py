@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.asymmetric import ed25519, rsa
 
 from dev.support.identity import AUDIENCE, ISSUER, SigningKey, key_set
 from pegel.runtime.clock import RealClock
-from pegel.runtime.web import WebError
+from pegel.runtime.networks.web import WebError
 from pegel_broker.security.sasl import issuer as issuer_module
 from pegel_broker.security.sasl.bearer import BearerConversation
 from pegel_broker.security.sasl.issuer import Issuer

@@ -16,7 +16,7 @@ from pegel.protocol.messages.state_session import StateSessionRequest, StateSess
 from pegel.protocol.messages.state_transaction import StateTransactionResponse
 from pegel.protocol.shared_state import SessionRequestKind
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 
 
 def connect(node: NodeUnderTest, **options: object) -> AsyncClient:

@@ -27,7 +27,7 @@ from pegel.addons.queues.calls import in_process
 from pegel.addons.queues.calls.handler import Handler
 from pegel.addons.queues.offsets import set_start_offsets
 from pegel.addons.queues.work_options import WorkOptions
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel.types import TopicPartition
 from tests.client.addons.queues.real_queue import RealQueue, crash, real_queue
 

@@ -19,7 +19,7 @@ from pegel.protocol.messages.describe_cluster import DescribeClusterRequest
 from pegel.protocol.messages.describe_log_dirs import DescribeLogDirsRequest
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 
 
 async def _open(broker: FakeBroker, timeout: float = 5.0) -> Connection:

@@ -12,7 +12,7 @@ import pytest
 from dev.support.fake_broker import FakeCluster
 from dev.support.waiting import until
 from pegel import AsyncClient, ClientOptions
-from pegel.runtime.network import RealNetwork, is_unheard
+from pegel.runtime.networks.network import RealNetwork, is_unheard
 from pegel_broker.node.isolation import IS_POSSIBLE
 
 pytestmark = [

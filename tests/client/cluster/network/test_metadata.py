@@ -37,7 +37,7 @@ from pegel.protocol.messages.metadata import (
 )
 from pegel.protocol.schema import Message
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 from pegel.types import TopicPartition
 
 

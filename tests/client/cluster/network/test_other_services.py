@@ -13,7 +13,7 @@ from pegel import AsyncClient
 from pegel.cluster.network.connection import Connection
 from pegel.errors import ConnectionFailedError
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 
 # No test waits for so long: a wrong port is reported at once.
 _TIMEOUT = 1000.0

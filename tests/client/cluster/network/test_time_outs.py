@@ -21,7 +21,7 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.protocol.messages.offset_commit import OffsetCommitRequest, OffsetCommitResponse
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 from pegel.types import TopicPartition
 
 # Far longer than the timeouts below: a call that waits for one of these fails by ``_PATIENCE``.

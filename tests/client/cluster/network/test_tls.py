@@ -21,9 +21,9 @@ from dev.support.certificates import (
     STRANGER,
 )
 from dev.support.fake_broker import FakeCluster
-from pegel.runtime.certificates import present, trust
-from pegel.runtime.encryption import EncryptedNetwork
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
+from pegel.runtime.tls.certificates import present, trust
+from pegel.runtime.tls.encryption import EncryptedNetwork
 from tests.tools.cli.harness import pegel as command
 
 Chosen = bool | str | pegel.Tls | None

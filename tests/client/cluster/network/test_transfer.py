@@ -12,7 +12,7 @@ from pegel.errors import RequestTimeoutError
 from pegel.protocol.codec import encode_response
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.runtime.clock import RealClock
-from pegel.runtime.network import RealNetwork
+from pegel.runtime.networks.network import RealNetwork
 
 TIMEOUT, PIECES = 0.2, 30
 

@@ -15,7 +15,7 @@ from pegel.addons.queues.offsets import set_start_offsets
 from pegel.admin.types import ConfigResourceType
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import RealClock
-from pegel.runtime.disk import Buffer
+from pegel.runtime.disks.disk import Buffer
 from pegel.security.acl.rules import Operation, Pattern, Permission, Resource, Rule
 from pegel.types import TopicPartition
 from pegel_tools.addons.backups import restore as restoring
@@ -34,8 +34,8 @@ from pegel_tools.addons.backups.stores import DirectoryStore
 from pegel_tools.addons.backups.verify import verify
 from pegel_tools.copying.group_settings import settings_of_groups
 from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK
-from pegel_tools.health.diagnosis import find_all_problems
-from pegel_tools.health.problem import Health
+from pegel_tools.health.collecting.examination import find_all_problems
+from pegel_tools.health.judging.problem import Health
 from tests.tools.addons.backups.cluster import (
     TIMEOUT,
     back_up,

@@ -11,7 +11,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_tools.addons.backups.contents import data_files, next_number
 from pegel_tools.addons.backups.create import create
 from pegel_tools.addons.backups.format import BackupError, DamagedFileError

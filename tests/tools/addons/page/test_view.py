@@ -16,7 +16,7 @@ from pegel.admin.types import (
 from pegel.types import TopicPartition
 from pegel_tools.addons.page.event_summaries import tell
 from pegel_tools.addons.page.view import difference, document
-from pegel_tools.health.view import View, view_of, with_levels
+from pegel_tools.health.judging.view import View, view_of, with_levels
 
 CLUSTER = ClusterDescription(
     "c", 1, tuple(BrokerDescription(n, "h", 9090 + n, None, False) for n in (1, 2, 3))

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dev.support.node import produce_request, records, running_node
-from pegel.runtime.parsing.sizes import parse_rate
+from pegel.text.parsing.sizes import parse_rate
 from pegel_tools.cli.access.quotas import _amount
 from tests.tools.cli.harness import pegel
 

@@ -7,7 +7,7 @@ from contextlib import closing
 import pytest
 from click.testing import CliRunner
 
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_tools.cli.cluster import down
 from pegel_tools.cli.shared.directory_lock import FILE, is_asked_to_stop
 

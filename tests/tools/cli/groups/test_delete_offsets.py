@@ -13,8 +13,8 @@ from dev.support.node import running_node
 from pegel import AsyncClient
 from pegel.errors import PegelError
 from pegel_tools.cli.groups.command import groups
-from pegel_tools.health.diagnosis import diagnose_group
-from pegel_tools.health.unchecked import Gaps
+from pegel_tools.health.collecting.examination import diagnose_group
+from pegel_tools.health.collecting.gaps import Gaps
 
 pytestmark = pytest.mark.real_time
 GROUP = "the billing"

@@ -16,7 +16,7 @@ from dev.support.node import running_node
 from pegel import AsyncClient
 from pegel.producer.lines import Columns, PlainLines, WrongLineError
 from pegel.protocol.record_batch.columns import RecordColumns
-from pegel.runtime.parsing.addresses import write_address
+from pegel.text.parsing.addresses import write_address
 from pegel.types import ConsumerBatch
 from pegel_tools.cli.records.csv_input import (
     CsvRows,

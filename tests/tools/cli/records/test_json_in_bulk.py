@@ -8,7 +8,7 @@ import pytest
 
 from pegel.producer.lines import JsonLines, WrongLineError
 from pegel.protocol.record_batch.columns import RecordColumns
-from pegel.runtime.untrusted_text import visible_json
+from pegel.text.untrusted_text import visible_json
 from pegel.types import ConsumerBatch
 from pegel_tools.cli.records.json_input import BulkJsonLines
 from pegel_tools.cli.records.printing import format_batch

@@ -8,7 +8,7 @@ from pathlib import Path
 import click
 import pytest
 
-from pegel.runtime.disk import RealDisk
+from pegel.runtime.disks.disk import RealDisk
 from pegel_tools.cli.shared import directory_lock as claiming
 from pegel_tools.cli.shared.directory_lock import claim, holder
 

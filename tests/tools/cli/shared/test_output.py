@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 import pegel_tools.cli.shared.output as output
-from pegel.runtime.log_events import Event, set_up_logging
-from pegel.runtime.untrusted_text import visible
+from pegel.runtime.logging.log_events import Event, set_up_logging
+from pegel.text.untrusted_text import visible
 
 HOSTILE = "a\nbilling  Dead\x1b[2J\x9b31m\x7f\u202e\u2028\udcffb"
 SHOWN = r"a\nbilling  Dead\x1b[2J\x9b31m\x7f\u202e\u2028\udcffb"

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 import click
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.addons.backups.salvage_report import report_salvaged
 from pegel_tools.cli.cluster.move_progress import pace_text

@@ -27,7 +27,7 @@ from itertools import zip_longest
 from typing import Any
 
 from pegel.errors import PegelError
-from pegel.runtime.plurals import counted, joined
+from pegel.text.plurals import counted, joined
 from pegel.types import TopicPartition
 from pegel_tools.copying.proof import Mark
 

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from pegel.admin.types import TopicDescription
 from pegel.client import AsyncClient
 from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK
-from pegel_tools.health.problem import Health, Problem
-from pegel_tools.health.unchecked import Gaps
+from pegel_tools.health.collecting.gaps import Gaps
+from pegel_tools.health.judging.problem import Health, Problem
 
 
 async def find_unfinished_restores(

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import NamedTuple
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.addons.backups.format import BackupError, GroupOffset, Moment, TopicBackup
 from pegel_tools.addons.backups.topic_settings import restored_settings, while_restoring

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.addons.backups.format import time_text
 from pegel_tools.addons.backups.plan import Plan, TopicPlan, some
 from pegel_tools.addons.backups.restore import Restored

@@ -15,7 +15,7 @@ from datetime import timedelta
 from http import HTTPStatus
 
 from pegel.runtime.clock import Clock, RealClock
-from pegel.runtime.disk import Buffer
+from pegel.runtime.disks.disk import Buffer
 from pegel_tools.addons.backups.format import MOMENTS, BackupError
 from pegel_tools.addons.backups.s3_client import S3Client, StoreError
 

@@ -32,7 +32,7 @@ from pegel_tools.addons.backups.format import (
 )
 from pegel_tools.copying.asking import each, settings_of
 from pegel_tools.copying.settings import TopicSettings, tombstones_kept_ms
-from pegel_tools.health.listings import leaderless, listed_groups
+from pegel_tools.health.collecting.listings import leaderless, listed_groups
 
 T = TypeVar("T")
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Protocol
 
-from pegel.runtime.disk import Buffer, Lock, LockedError, RealDisk
+from pegel.runtime.disks.disk import Buffer, Lock, LockedError, RealDisk
 from pegel_tools.addons.backups.format import DATA, MOMENTS, BackupError, DamagedFileError
 
 _SECRET = 0o600

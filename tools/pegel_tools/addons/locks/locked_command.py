@@ -14,9 +14,9 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from pegel.runtime.plurals import counted
-from pegel.runtime.process_family import Guard, ProcessFamily
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.processes.process_family import Guard, ProcessFamily
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import counted
 from pegel_tools.cli.shared.output import echo
 from pegel_tools.cli.shared.signals import ending_signals
 

@@ -109,7 +109,7 @@ def chosen_plan(options: Mapping[str, Any], *, or_reversed: bool = False) -> Pla
 
 def _read(path: str) -> Plan:
     """The files that it names are relative to its own folder."""
-    from pegel.runtime.disk import RealDisk
+    from pegel.runtime.disks.disk import RealDisk
     from pegel_tools.addons.mirror.routes_file import FILE_KEYS, read_plan
 
     try:

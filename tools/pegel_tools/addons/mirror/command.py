@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from pegel.runtime.parsing.addresses import address_here, write_address
+from pegel.text.parsing.addresses import address_here, write_address
 from pegel_tools.addons.mirror.arguments import chosen_plan, connector, route_options
 from pegel_tools.cli.shared import options as cli
 from pegel_tools.cli.shared.group import Group
@@ -68,8 +68,8 @@ def run_routes(listen: tuple[str, int] | None, **options: Any) -> None:
     import secrets
 
     from pegel.runtime.clock import RealClock
-    from pegel.runtime.log_events import set_up_logging
-    from pegel.runtime.network import RealNetwork
+    from pegel.runtime.logging.log_events import set_up_logging
+    from pegel.runtime.networks.network import RealNetwork
     from pegel_tools.addons.mirror.mirror import Mirror, ReplacedError
     from pegel_tools.addons.mirror.service import metrics_server, serve
 

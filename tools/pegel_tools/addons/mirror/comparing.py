@@ -10,7 +10,7 @@ from pegel.batches import BatchFetcher
 from pegel.errors import CorruptResponseError
 from pegel.protocol.record_batch import CorruptBatchError, Record, decode_batch
 from pegel.protocol.record_batch.batch import explain_unreadable
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 
 

@@ -10,7 +10,7 @@ from pegel.admin.types import TopicDescription
 from pegel.batches import BatchFetcher
 from pegel.client import AsyncClient
 from pegel.errors import BrokerError, PegelError, TopicExistsError, TopicNotFoundError
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror import settings
 from pegel_tools.addons.mirror.history import History

@@ -20,7 +20,7 @@ from pegel_tools.addons.mirror.routes import Route, matches, origins_among
 from pegel_tools.addons.mirror.source import copy_of
 from pegel_tools.copying.asking import each, topic_ids
 from pegel_tools.copying.proof import has_records
-from pegel_tools.health.listings import listed_groups
+from pegel_tools.health.collecting.listings import listed_groups
 
 Offsets = Mapping[TopicPartition, CommittedOffset]
 _Place = tuple[TopicPartition, int]

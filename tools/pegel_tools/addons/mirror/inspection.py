@@ -10,7 +10,7 @@ from pegel.batches import BatchFetcher
 from pegel.client import AsyncClient
 from pegel.errors import AuthorizationError, PegelError
 from pegel.runtime import Clock
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.comparing import Comparison, Log, compare_keys, compare_records
 from pegel_tools.addons.mirror.copies import describe_copies, ends_of_copies

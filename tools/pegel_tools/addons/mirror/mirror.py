@@ -19,7 +19,7 @@ from pegel.errors import (
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import BatchHeader
 from pegel.runtime import Clock
-from pegel.runtime.log_events import LogLimit
+from pegel.runtime.logging.log_events import LogLimit
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.copies import Copies, note_starts
 from pegel_tools.addons.mirror.groups import GroupTranslator

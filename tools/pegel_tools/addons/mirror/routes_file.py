@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 
 from pegel.config import parse_bootstrap
 from pegel.consumer.topics import parse_topics
-from pegel.runtime.parsing.sizes import parse_rate
-from pegel.runtime.untrusted_text import decode_text
+from pegel.text.parsing.sizes import parse_rate
+from pegel.text.untrusted_text import decode_text
 from pegel_tools.addons.mirror.routes import SITE_NAME, Route
 
 # Named like the options of all other commands.

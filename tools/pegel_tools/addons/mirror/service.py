@@ -11,8 +11,8 @@ from pegel.errors import PegelError
 from pegel.metrics.exposition import Writer, wants_openmetrics
 from pegel.metrics.http import HttpRequest, HttpServer, Page
 from pegel.runtime import Clock, Network
-from pegel.runtime.disk import ThreadDiskQueue
-from pegel.runtime.log_events import LogLimit
+from pegel.runtime.disks.disk import ThreadDiskQueue
+from pegel.runtime.logging.log_events import LogLimit
 from pegel_tools.addons.mirror.metrics import readings
 from pegel_tools.addons.mirror.mirror import Mirror, ReplacedError
 from pegel_tools.addons.mirror.reports import Progress

@@ -13,7 +13,7 @@ from dataclasses import replace
 from pegel.client import AsyncClient
 from pegel.errors import PegelError, UnsupportedFeatureError
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.plurals import counted, joined
+from pegel.text.plurals import counted, joined
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.groups import (
     Accuracy,

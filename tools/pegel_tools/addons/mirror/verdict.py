@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from pegel.errors import PegelError
 from pegel.protocol.record_batch import BatchHeader
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.addons.mirror.lag import Lag, lag_of, total
 from pegel_tools.addons.mirror.ledger import Owner

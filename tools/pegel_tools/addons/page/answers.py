@@ -25,14 +25,18 @@ from pegel_tools.addons.page.event_summaries import tell
 from pegel_tools.addons.page.group_topics import all_partitions
 from pegel_tools.addons.queues.job_counts import progress_document
 from pegel_tools.dry_run.reset_offsets import plan_reset
-from pegel_tools.health.diagnosis import explain_partitions, find_all_problems, find_obstacles
-from pegel_tools.health.explain import document as explanation
-from pegel_tools.health.group_survey import GroupSurvey, SurveyedGroup
-from pegel_tools.health.losses import silent_voters
-from pegel_tools.health.optional_apis import if_supported
-from pegel_tools.health.problem import document as problem_document
-from pegel_tools.health.problem import worst
-from pegel_tools.health.unchecked import Gaps
+from pegel_tools.health.collecting.examination import (
+    explain_partitions,
+    find_all_problems,
+    find_obstacles,
+)
+from pegel_tools.health.collecting.gaps import Gaps
+from pegel_tools.health.collecting.group_survey import GroupSurvey, SurveyedGroup
+from pegel_tools.health.collecting.optional_apis import if_supported
+from pegel_tools.health.judging.losses import silent_voters
+from pegel_tools.health.judging.problem import document as problem_document
+from pegel_tools.health.judging.problem import worst
+from pegel_tools.health.wording.partitions import document as explanation
 
 TIMEOUT = 10.0
 # Locks and elections that are shown, and places in the queue of each.

@@ -16,7 +16,7 @@ from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.errors import PegelError, UnsupportedVersionError
 from pegel.types import TopicPartition
-from pegel_tools.health.view import UNKNOWN
+from pegel_tools.health.judging.view import UNKNOWN
 
 _TIMEOUT = 5.0
 # Log start offsets and sizes are requested once per this many refreshes of the cluster.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from datetime import datetime
 
-from pegel.runtime.parsing.times import parse_time
+from pegel.text.parsing.times import parse_time
 
 INT_MAX, LONG_MAX = 2**31 - 1, 2**63 - 1
 

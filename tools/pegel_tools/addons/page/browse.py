@@ -12,7 +12,7 @@ from pegel.admin.types import TopicDescription
 from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import EARLIEST, find_stable_ends
 from pegel.metrics.http_types import Page
-from pegel.runtime.plurals import no_partition
+from pegel.text.plurals import no_partition
 from pegel.types import TopicPartition
 from pegel_tools.addons.page.arguments import ArgumentError, Arguments
 from pegel_tools.addons.page.contents import DecodedRecord, document, parts_of

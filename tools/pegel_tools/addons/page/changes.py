@@ -6,11 +6,11 @@ from collections.abc import Iterable, Mapping
 
 from pegel.admin.types import ConfigResourceType, PartitionDescription
 from pegel.client import AsyncClient
-from pegel.runtime.parsing.settings import short_retention, without_unit
-from pegel.runtime.plurals import counted, span
-from pegel.runtime.steps import listed
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import listed
+from pegel.runtime.scheduling.turns import completed
 from pegel.security.acl import wording
+from pegel.text.parsing.settings import short_retention, without_unit
+from pegel.text.plurals import counted, span
 from pegel.types import TopicPartition
 from pegel_tools.addons.page.arguments import INT_MAX, ArgumentError, Arguments
 from pegel_tools.dry_run import trim

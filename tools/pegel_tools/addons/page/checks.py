@@ -19,16 +19,16 @@ from pegel.errors import (
     UnsupportedVersionError,
 )
 from pegel.runtime import Clock
-from pegel.runtime.steps import Steps
-from pegel.runtime.timeouts import time_limit
-from pegel.runtime.turns import after_pause
+from pegel.runtime.scheduling.steps import Steps
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.runtime.scheduling.turns import after_pause
 from pegel_tools.addons.page.poller import ClusterPoller
-from pegel_tools.health.collector import READINGS, Collector, Patience, Reading, Subject
-from pegel_tools.health.problem import Health, Problem
-from pegel_tools.health.reading import NO_CONTROLLER, nobody_decides
-from pegel_tools.health.stalls import Majority
-from pegel_tools.health.verdict import judge_in_steps, verdict_document
-from pegel_tools.health.view import View
+from pegel_tools.health.collecting.collector import READINGS, Collector, Patience, Reading, Subject
+from pegel_tools.health.collecting.requests import NO_CONTROLLER, nobody_decides
+from pegel_tools.health.judging.problem import Health, Problem
+from pegel_tools.health.judging.stalls import Majority
+from pegel_tools.health.judging.verdict import judge_in_steps, verdict_document
+from pegel_tools.health.judging.view import View
 
 # Seconds between looks at disks, links and moves, plus more for each partition.
 INTERVAL, INTERVAL_PER_PARTITION = 0.6, 0.0003

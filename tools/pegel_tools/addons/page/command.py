@@ -11,7 +11,7 @@ import sys
 import click
 from click.core import ParameterSource
 
-from pegel.runtime.parsing.addresses import address_here, write_address
+from pegel.text.parsing.addresses import address_here, write_address
 from pegel_tools.addons.schemas.option import schema_registry_option, schemas_at
 from pegel_tools.cli.shared.options import cluster_options, connect, fail, run
 from pegel_tools.cli.shared.output import echo
@@ -58,8 +58,8 @@ def page(
     async def work() -> None:
         from pegel.metrics.access import Access
         from pegel.runtime.clock import RealClock
-        from pegel.runtime.disk import ThreadDiskQueue
-        from pegel.runtime.network import RealNetwork
+        from pegel.runtime.disks.disk import ThreadDiskQueue
+        from pegel.runtime.networks.network import RealNetwork
         from pegel_tools.addons.page.serve import new_page_server
 
         async with connect(bootstrap, timeout) as client:  # report errors immediately

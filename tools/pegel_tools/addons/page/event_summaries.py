@@ -7,7 +7,7 @@ from typing import TypedDict
 
 from pegel.admin.events import PARTITION_CHANGED, ClusterEvent
 from pegel.types import TopicPartition
-from pegel_tools.health.explain import CAUSES, MOVES, describe_event, without_value
+from pegel_tools.health.wording.partitions import CAUSES, MOVES, describe_event, without_value
 
 # Partitions that change for the same reason within this many milliseconds are combined.
 _TOGETHER_MS = 1_000

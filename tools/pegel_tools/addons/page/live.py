@@ -22,13 +22,13 @@ from pegel.errors import PegelError, UnsupportedFeatureError
 from pegel.metrics.http_types import Page
 from pegel.metrics.site import Reader
 from pegel.runtime import Clock
-from pegel.runtime.timeouts import end_tasks, time_limit
+from pegel.runtime.scheduling.timeouts import end_tasks, time_limit
 from pegel.types import TopicPartition
 from pegel_tools.addons.page.checks import Checks
 from pegel_tools.addons.page.event_summaries import EventSummary, tell
 from pegel_tools.addons.page.poller import ClusterPoller
 from pegel_tools.addons.page.view import difference, document
-from pegel_tools.health.view import View
+from pegel_tools.health.judging.view import View
 
 _log = logging.getLogger("pegel.page")
 

@@ -16,7 +16,7 @@ from pegel.client import AsyncClient
 from pegel.errors import PegelError, UnsupportedFeatureError
 from pegel.types import TopicPartition
 from pegel_tools.addons.page.any_kafka import AnyKafka
-from pegel_tools.health.view import View, newest_levels, view_of, with_levels
+from pegel_tools.health.judging.view import View, newest_levels, view_of, with_levels
 
 # Seconds for a broker to report its log positions: one that hangs must not delay the page.
 LEVELS_TIMEOUT = 0.8

@@ -11,7 +11,7 @@ from pegel.client import AsyncClient
 from pegel.errors import PegelError
 from pegel.metrics.access import Access
 from pegel.metrics.site import SiteRequest
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 
 _KEPT_SECONDS = 30.0
 # Short, since nobody waits for the results of records in flight any more, and the node wants to

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from pegel_tools.health.view import Row, View
+from pegel_tools.health.judging.view import Row, View
 
 
 def document(view: View) -> dict[str, object]:

@@ -13,21 +13,20 @@ from pegel.admin.types import (
     PartitionLag,
     ShareProgress,
 )
-from pegel.runtime.plurals import counted, span
+from pegel.text.plurals import counted, span
 from pegel.types import TopicPartition
 from pegel_tools.addons.queues.job_counts import dead_letter_topic, last_error, waiting
-from pegel_tools.health.explain import explain_held_back
-from pegel_tools.health.explain_group import (
+from pegel_tools.health.judging.checks.groups import listed, wait_of
+from pegel_tools.health.wording.groups import (
     FRESH,
     NOTHING_HOLDS,
     Finding,
     describe_wait,
-    listed,
     show_record,
-    wait_of,
     without_leader,
 )
-from pegel_tools.health.lost_members import NO_ACTIVITY, Members
+from pegel_tools.health.wording.lost_members import NO_ACTIVITY, Members
+from pegel_tools.health.wording.partitions import explain_held_back
 
 NOT_OFFERED = (
     "the cluster does not offer share groups: share.version is 0. It is raised automatically once "

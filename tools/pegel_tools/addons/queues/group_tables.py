@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.addons.queues.job_counts import (
     dead_letter_topic,
     last_error,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from pegel.admin.describe_groups import SHARE
 from pegel.client import AsyncClient
 from pegel.protocol import dead_letters
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.addons.queues.explain import NOT_OFFERED, explain_share_group
 from pegel_tools.copying.group_settings import settings_of_groups
-from pegel_tools.health.groups_in_use import groups_in_use
+from pegel_tools.health.collecting.groups_in_use import groups_in_use
 
 _FEATURE, _STATE_TOPIC = "share.version", "__share_group_state"
 

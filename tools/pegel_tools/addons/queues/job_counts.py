@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from pegel.runtime.plurals import span
-from pegel.runtime.untrusted_text import visible
+from pegel.text.plurals import span
+from pegel.text.untrusted_text import visible
 
 if TYPE_CHECKING:
     from pegel.admin.types import PartitionLag

@@ -14,7 +14,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-from pegel.runtime.plurals import span
+from pegel.text.plurals import span
 
 # Seconds beyond a job's timeout for which the event loop may stand still.
 GRACE = 60.0

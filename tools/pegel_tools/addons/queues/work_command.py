@@ -18,7 +18,7 @@ from typing import Any
 
 import click
 
-from pegel.runtime.untrusted_text import visible
+from pegel.text.untrusted_text import visible
 from pegel_tools.addons.queues.watchdog import watchdog
 from pegel_tools.cli.shared.options import arguments_checked, cluster_options, connect, fail, run
 from pegel_tools.cli.shared.output import echo

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
-from pegel.runtime.parsing.addresses import address_here, write_address
-from pegel.runtime.parsing.sizes import parse_size
+from pegel.text.parsing.addresses import address_here, write_address
+from pegel.text.parsing.sizes import parse_size
 from pegel_tools.addons.registry.core.decisions import Policy
 from pegel_tools.addons.registry.extra import missing_extra
 from pegel_tools.addons.registry.formats.schemas import LEVELS
@@ -178,7 +178,7 @@ def registry(
     from pegel import AsyncClient, ClientOptions
     from pegel.config import parse_bootstrap
     from pegel.runtime.clock import RealClock
-    from pegel.runtime.log_events import set_up_logging
+    from pegel.runtime.logging.log_events import set_up_logging
     from pegel.types import check_topic_name
     from pegel_tools.addons.registry.server import running_registry
     from pegel_tools.addons.registry.storage.topic import UnsafeTopicError
@@ -306,8 +306,8 @@ def _check_access(options: ClientOptions, web: _Web, *, is_open: bool) -> None:
 
 
 def _network(web: _Web, *, also_http: bool) -> Network:
-    from pegel.runtime.encryption import EncryptedNetwork, OptionallyEncryptedNetwork
-    from pegel.runtime.network import RealNetwork
+    from pegel.runtime.networks.network import RealNetwork
+    from pegel.runtime.tls.encryption import EncryptedNetwork, OptionallyEncryptedNetwork
     from pegel.security.tls import page_contexts
 
     if web.certificate is None:
@@ -332,7 +332,7 @@ def _access(
     from pegel.metrics.authenticator import HttpAuthenticator
     from pegel.metrics.users_file import ListedUsers
     from pegel.runtime.clock import RealClock
-    from pegel.runtime.disk import RealDisk
+    from pegel.runtime.disks.disk import RealDisk
     from pegel.security.x509 import read_der
     from pegel_tools.addons.registry.security import ClusterAcls, ClusterPasswords
     from pegel_tools.addons.registry.server import Access

@@ -10,10 +10,10 @@ from contextlib import contextmanager
 from functools import partial
 
 from pegel.metrics.http import HttpServer
-from pegel.runtime.disk import ThreadDiskQueue
-from pegel.runtime.free_ports import HOST
-from pegel.runtime.network import RealNetwork
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.disks.disk import ThreadDiskQueue
+from pegel.runtime.networks.free_ports import HOST
+from pegel.runtime.networks.network import RealNetwork
+from pegel.text.parsing.addresses import write_address
 from pegel_tools.addons.registry.core.decisions import Policy
 from pegel_tools.addons.registry.core.rights import Rights
 from pegel_tools.addons.registry.core.state import State

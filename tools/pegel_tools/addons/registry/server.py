@@ -14,7 +14,7 @@ from pegel import AsyncClient, AuthenticationError, AuthorizationError, PegelErr
 from pegel.metrics.authenticator import HttpAuthenticator
 from pegel.metrics.http import HttpRequest, HttpServer, Page, text_page
 from pegel.runtime import Clock, Network
-from pegel.runtime.disk import ThreadDiskQueue
+from pegel.runtime.disks.disk import ThreadDiskQueue
 from pegel_tools.addons.registry.core.decisions import Policy
 from pegel_tools.addons.registry.core.rights import Rights
 from pegel_tools.addons.registry.examiner import Examiner

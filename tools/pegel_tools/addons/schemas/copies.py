@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 
 from pegel.producer.lines import Columns, Split
-from pegel.runtime.parsing.typed_json import members
+from pegel.text.parsing.typed_json import members
 
 
 class CopiedLines:

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from pegel.addons.schemas.framing import KEY_HEADER, VALUE_HEADER
 from pegel.producer.lines import Columns, Headers, JsonLines, Split, WrongLineError
-from pegel.runtime.parsing.typed_json import Typed, members
+from pegel.text.parsing.typed_json import Typed, members
 from pegel_tools.addons.schemas.encoders import Encode
 
 _ID_HEADERS = {"key": KEY_HEADER, "value": VALUE_HEADER}

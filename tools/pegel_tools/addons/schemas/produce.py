@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from pegel.addons.schemas.extra import INSTALL_COMMAND
-from pegel.runtime.untrusted_text import decode_text
+from pegel.text.untrusted_text import decode_text
 from pegel_tools.addons.schemas.copies import CopiedLines
 from pegel_tools.addons.schemas.option import chosen_registry, schema_registry_option
 from pegel_tools.cli.records.produce import produce as plain

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
-from pegel.runtime.parsing.addresses import parse_address, write_address
-from pegel.runtime.plurals import counted
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.parsing.addresses import parse_address, write_address
+from pegel.text.plurals import counted
 from pegel_tools.cli.shared.options import chosen_tls, cluster_options, connect, json_option
 from pegel_tools.cli.shared.output import echo, highlight, print_json, print_table
 
@@ -120,7 +120,7 @@ async def _controllers(
 ) -> tuple[list[tuple[int | None, str, int]], str]:
     """The ids and addresses of the voters that have no broker, and what could not be found out."""
     from pegel.errors import PegelError
-    from pegel_tools.health.optional_apis import if_supported
+    from pegel_tools.health.collecting.optional_apis import if_supported
 
     try:
         quorum = await if_supported(client.admin.describe_quorum(timeout=timeout), None)
@@ -139,8 +139,8 @@ async def _controllers(
 async def _look(host: str, port: int, trusted: list[bytes], timeout: float) -> _Shown | str:
     """The certificate, or the reason why there is none to show."""
     from pegel.errors import in_words
-    from pegel.runtime.encryption import shown_chain
-    from pegel.runtime.network import RealNetwork
+    from pegel.runtime.networks.network import RealNetwork
+    from pegel.runtime.tls.encryption import shown_chain
     from pegel.security.x509 import first_to_expire, read_der
 
     try:

@@ -149,7 +149,7 @@ async def _has_no_users(client: AsyncClient, timeout: float) -> bool:
     """Whether all clients are the same user to the brokers, as far as one of them reveals."""
     from pegel.admin.types import ConfigResourceType
     from pegel.errors import PegelError
-    from pegel_tools.health.listener_auth import tells_users_apart
+    from pegel_tools.health.judging.listener_auth import tells_users_apart
 
     try:
         brokers = (await client.admin.describe_cluster(timeout=timeout)).brokers

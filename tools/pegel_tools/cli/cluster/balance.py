@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.plurals import counted, span
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import counted, span
 from pegel_tools.cli.cluster.move_progress import apply, pace_text
 from pegel_tools.cli.shared.options import cluster_options, connect, explain, fail, json_option, run
 from pegel_tools.cli.shared.output import (
@@ -25,7 +25,7 @@ from pegel_tools.cli.shared.output import (
 from pegel_tools.cli.shared.value_types import NODE, RATE, SECONDS
 from pegel_tools.cli.shared.vocabulary import partition_argument, preview_options
 from pegel_tools.dry_run.quorum_impact import files_of_removed
-from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.health.collecting.optional_apis import if_supported
 from pegel_tools.sizes import rate_text, size_text
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from pegel.client import AsyncClient
     from pegel_tools.balance.execution import Cluster
     from pegel_tools.balance.model import Move, Plan
-    from pegel_tools.health.rebuilds import Rebuild
+    from pegel_tools.health.judging.rebuilds import Rebuild
 
 ROWS_SHOWN = 40
 _LOOK_INTERVAL = 0.02
@@ -216,8 +216,8 @@ async def drain(
 
 async def _rebuilds(client: AsyncClient, found: Cluster, timeout: float) -> list[Rebuild]:
     """The brokers that are down and still have replicas, which no plan of ``balance`` moves."""
-    from pegel_tools.health.reading import read_rebuilds
-    from pegel_tools.health.unchecked import Gaps
+    from pegel_tools.health.collecting.gaps import Gaps
+    from pegel_tools.health.collecting.requests import read_rebuilds
 
     if all(broker.live for broker in found.brokers):
         return []

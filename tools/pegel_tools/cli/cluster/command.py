@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Unpack
 
 import click
 
-from pegel.runtime.parsing.addresses import write_address
-from pegel.runtime.plurals import counted
+from pegel.text.parsing.addresses import write_address
+from pegel.text.plurals import counted
 from pegel_tools.cli.cluster.balance import balance, drain, elect, moves, remove
 from pegel_tools.cli.cluster.events import events, health
 from pegel_tools.cli.cluster.features import features
@@ -28,7 +28,7 @@ from pegel_tools.cli.shared.output import (
     warn_outdated,
     warn_unchecked,
 )
-from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.health.collecting.optional_apis import if_supported
 
 if TYPE_CHECKING:
     from pegel.admin.types import (
@@ -115,9 +115,9 @@ async def describe(bootstrap: str, timeout: float, as_json: bool) -> None:
     pegel cluster describe --json | jq '.brokers | length'
     """
 
-    from pegel_tools.health.reading import fresh_cluster, read_quorum
-    from pegel_tools.health.unchecked import Gaps
-    from pegel_tools.health.versions import difference, versions_of
+    from pegel_tools.health.collecting.gaps import Gaps
+    from pegel_tools.health.collecting.requests import fresh_cluster, read_quorum
+    from pegel_tools.health.collecting.versions import difference, versions_of
 
     async with connect(bootstrap, timeout) as client:
         found, undecided = await fresh_cluster(client, timeout)
@@ -169,7 +169,7 @@ def _load(topics: list[TopicDescription]) -> dict[int, dict[str, int]]:
 
 
 def _totals(topics: list[TopicDescription], moves: list[Reassignment]) -> dict[str, int]:
-    from pegel_tools.health.health import under_replicated
+    from pegel_tools.health.judging.checks.brokers import under_replicated
 
     partitions = [p for topic in topics for p in topic.partitions]
     return {

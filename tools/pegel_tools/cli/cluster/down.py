@@ -15,7 +15,7 @@ from pathlib import Path
 
 import click
 
-from pegel.runtime.plurals import span
+from pegel.text.plurals import span
 from pegel_tools.cli.shared.directory_lock import FILE, NODES_WAIT, STOP_FILE, holder, others
 from pegel_tools.cli.shared.options import fail
 from pegel_tools.cli.shared.output import echo

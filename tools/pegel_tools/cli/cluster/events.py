@@ -22,8 +22,8 @@ from pegel_tools.cli.shared.output import (
 
 if TYPE_CHECKING:
     from pegel.admin.events import ClusterEvent
-    from pegel_tools.health.causes import Incident
-    from pegel_tools.health.problem import Problem
+    from pegel_tools.health.judging.incidents import Incident
+    from pegel_tools.health.judging.problem import Problem
 
 _FOLLOW_WAIT = 5.0
 # Exit code, in addition to those of ``Health``.
@@ -76,8 +76,8 @@ def events(
 
 
 def _print(found: Sequence[ClusterEvent], last: int, as_json: bool, *, folded: bool) -> None:
-    from pegel_tools.health.event_lines import event_lines
-    from pegel_tools.health.explain import describe_event
+    from pegel_tools.health.wording.events import event_lines
+    from pegel_tools.health.wording.partitions import describe_event
 
     if not last:
         return
@@ -119,10 +119,9 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
     pegel cluster health || pegel cluster events --last 20
     """
     from pegel.errors import AuthenticationError, AuthorizationError, PegelError, is_shut_out
-    from pegel_tools.health.causes import find_incidents
-    from pegel_tools.health.diagnosis import Examination, examine
-    from pegel_tools.health.health import Health, Problem, worst
-    from pegel_tools.health.problem import document
+    from pegel_tools.health.collecting.examination import Examination, examine
+    from pegel_tools.health.judging.incidents import find_incidents
+    from pegel_tools.health.judging.problem import Health, Problem, document, worst
 
     found = Examination([])
     refused = ""
@@ -188,7 +187,7 @@ def health(bootstrap: str, timeout: float, as_json: bool) -> None:
 
 def _print_incident(incident: Incident) -> None:
     """Print the causes, their effects, and then the remedies, each command on a line of its own."""
-    from pegel_tools.health.rebuilds import purpose_of
+    from pegel_tools.health.judging.rebuilds import purpose_of
 
     first, *others = incident.causes
     if not (others or incident.effects or incident.outlook):
@@ -217,7 +216,7 @@ def _coloured(problem: Problem) -> str:
 
 def _colour(problem: Problem) -> str:
     """A problem of a healthy cluster is no good news."""
-    from pegel_tools.health.problem import Health
+    from pegel_tools.health.judging.problem import Health
 
     return "red" if problem.health is Health.UNAVAILABLE else "yellow"
 
@@ -231,7 +230,7 @@ def _can_lose(what: str, safe: Sequence[object]) -> str:
 
 def _print_unknown(refused: str, as_json: bool) -> None:
     """The cluster may be healthy: it is this user that it rejects."""
-    from pegel_tools.health.unchecked import Cause, Unchecked
+    from pegel_tools.health.judging.unchecked import Cause, Unchecked
 
     if as_json:
         unchecked = [Unchecked("cluster", refused, Cause.DENIED).document()]

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.plurals import no_partition
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import no_partition
 from pegel_tools.cli.shared.options import cluster_options, connect
 from pegel_tools.cli.shared.output import echo
 from pegel_tools.cli.shared.value_types import Directory

@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.cli.shared.output import echo
 from pegel_tools.sizes import rate_text, size_text
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.parsing.addresses import parse_address
+from pegel.text.parsing.addresses import parse_address
 from pegel_tools.cli.monitoring.explain import clock_time
 from pegel_tools.cli.shared.group import OpenGroup
 from pegel_tools.cli.shared.options import cluster_options, connect, json_option, run
@@ -15,8 +15,8 @@ from pegel_tools.cli.shared.output import echo, highlight, print_json, print_tab
 from pegel_tools.cli.shared.times import show_seconds
 from pegel_tools.cli.shared.value_types import NODE
 from pegel_tools.dry_run.quorum_impact import after_leaving
+from pegel_tools.health.judging.losses import voters_without_vote
 from pegel_tools.health.local_nodes import how_to_vote, local_nodes
-from pegel_tools.health.losses import voters_without_vote
 
 if TYPE_CHECKING:
     from pegel.admin.types import QuorumDescription, QuorumReplica

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel_tools.cli.cluster.balance import (
     concurrent_option,
     limit_option,
@@ -20,8 +20,8 @@ from pegel_tools.cli.shared.options import cluster_options, connect, fail
 from pegel_tools.cli.shared.output import echo
 from pegel_tools.cli.shared.value_types import NODE
 from pegel_tools.cli.shared.vocabulary import preview_options
+from pegel_tools.health.judging.losses import SILENT_MS
 from pegel_tools.health.local_nodes import local_nodes
-from pegel_tools.health.losses import SILENT_MS
 
 if TYPE_CHECKING:
     from pegel import AsyncClient
@@ -134,8 +134,8 @@ async def replace(
 
 async def _running(client: AsyncClient, timeout: float) -> set[int]:
     """The nodes that health's ``spare`` has as running. The rest of health needs more rights."""
-    from pegel_tools.health.fenced import fenced_but_running
-    from pegel_tools.health.sparing import spare_nodes
+    from pegel_tools.health.collecting.fenced import fenced_but_running
+    from pegel_tools.health.judging.sparing import spare_nodes
 
     now = asyncio.get_running_loop().time
     settled_at = now() + _SETTLING_TIME
@@ -153,7 +153,7 @@ async def _running(client: AsyncClient, timeout: float) -> set[int]:
 async def _check_listening(controller: str) -> None:
     """Fail unless the port is open. Only other controllers can ask a controller for its id."""
     from pegel.errors import in_words
-    from pegel.runtime.network import RealNetwork
+    from pegel.runtime.networks.network import RealNetwork
 
     _, host, port = parse_controller(controller)
     try:

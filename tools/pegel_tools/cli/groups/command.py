@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Protocol, Unpack
 import click
 
 from pegel.monitoring.lag import total_lag
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.addons.queues.group_tables import ShareGroupView
 from pegel_tools.cli.groups import offset_reset
 from pegel_tools.cli.groups.dead_members import despite_dead_members
@@ -36,7 +36,7 @@ from pegel_tools.cli.shared.vocabulary import (
 
 if TYPE_CHECKING:
     from pegel.admin.types import GroupDescription, PartitionLag
-    from pegel_tools.health.group_survey import SurveyedGroup
+    from pegel_tools.health.collecting.group_survey import SurveyedGroup
 
 # Of Kafka's groups of all kinds.
 _STATES = (
@@ -135,8 +135,8 @@ async def list_groups(
     pegel groups list --topic orders
     pegel groups list --state Empty --json | jq -r '.groups[].group'
     """
-    from pegel_tools.health.group_survey import GroupSurvey
-    from pegel_tools.health.unchecked import Gaps
+    from pegel_tools.health.collecting.gaps import Gaps
+    from pegel_tools.health.collecting.group_survey import GroupSurvey
 
     gaps = Gaps()
     async with connect(bootstrap, timeout) as client:
@@ -440,7 +440,7 @@ def _details(group: GroupDescription, lags: Sequence[PartitionLag]) -> dict[str,
 
 
 def _print_group(group: GroupDescription, lags: Sequence[PartitionLag]) -> None:
-    from pegel_tools.health.explain_group import lost_records
+    from pegel_tools.health.judging.checks.groups import lost_records
 
     assignor = f", {group.assignor}" if group.assignor else ""
     epoch = "" if group.epoch is None else f" (epoch {group.epoch})"

@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.cli.shared.output import echo
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.plurals import counted, joined
+from pegel.text.plurals import counted, joined
 from pegel_tools.cli.groups.dead_members import despite_dead_members, with_only_dead_members
 from pegel_tools.cli.shared.login import as_seen
 from pegel_tools.cli.shared.options import cluster_options, connect, json_option

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.plurals import counted, no_partition
+from pegel.text.plurals import counted, no_partition
 from pegel_tools.cli.groups.dead_members import with_only_dead_members
 from pegel_tools.cli.groups.saved_offsets import check_partitions
 from pegel_tools.cli.shared.near_names import near_name

@@ -8,8 +8,8 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from pegel.runtime.parsing.tables import read_rows
-from pegel.runtime.untrusted_text import decode_text
+from pegel.text.parsing.tables import read_rows
+from pegel.text.untrusted_text import decode_text
 from pegel.types import TopicPartition
 
 BYTES_MAX = 64 << 20

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, BinaryIO
 
 import click
 
-from pegel.runtime.plurals import no_partition
+from pegel.text.plurals import no_partition
 from pegel_tools.cli.shared.login import as_seen
 from pegel_tools.cli.shared.options import cluster_options, connect, fail, json_option
 from pegel_tools.cli.shared.output import echo, print_json

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
-from pegel.runtime.plurals import counted, span
+from pegel.text.plurals import counted, span
 from pegel_tools.cli.shared.login import as_seen
 from pegel_tools.cli.shared.near_names import note_near_name
 from pegel_tools.cli.shared.options import (

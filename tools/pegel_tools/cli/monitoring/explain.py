@@ -12,7 +12,7 @@ from pegel_tools.cli.shared.output import echo, highlight, print_json, print_tab
 from pegel_tools.cli.shared.vocabulary import partition_argument
 
 if TYPE_CHECKING:
-    from pegel_tools.health.explain import Explanation, Obstacle
+    from pegel_tools.health.wording.partitions import Explanation, Obstacle
 
 
 @click.command()
@@ -54,8 +54,8 @@ async def explain(
 
 
 async def _explain_group(name: str, bootstrap: str, timeout: float, as_json: bool) -> None:
-    from pegel_tools.health.diagnosis import diagnose_group
-    from pegel_tools.health.unchecked import Gaps
+    from pegel_tools.health.collecting.examination import diagnose_group
+    from pegel_tools.health.collecting.gaps import Gaps
 
     gaps = Gaps()
     async with connect(bootstrap, timeout) as client:
@@ -75,9 +75,9 @@ async def _explain_topic(
     topic: str, partition: int | None, bootstrap: str, timeout: float, last: int, as_json: bool
 ) -> None:
     from pegel.errors import TopicNotFoundError
-    from pegel_tools.health.diagnosis import explain_partitions, find_obstacles
-    from pegel_tools.health.explain import document
-    from pegel_tools.health.unchecked import Gaps
+    from pegel_tools.health.collecting.examination import explain_partitions, find_obstacles
+    from pegel_tools.health.collecting.gaps import Gaps
+    from pegel_tools.health.wording.partitions import document
 
     gaps = Gaps()
     async with connect(bootstrap, timeout) as client:
@@ -136,7 +136,7 @@ def _print_rebuilds(found: list[Explanation]) -> None:
 
 
 def _in_words(obstacle: Obstacle) -> str:
-    from pegel_tools.health.explain import ENGINE_MAY_COMMIT
+    from pegel_tools.health.wording.partitions import ENGINE_MAY_COMMIT
 
     since = f" (since {clock_time(obstacle.since_ms)})" if obstacle.since_ms >= 0 else ""
     return f"{obstacle.text}{since}. `{obstacle.command}` ends it now, {ENGINE_MAY_COMMIT}"

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from pegel.metrics.authenticator import HttpAuthenticator
 
-from pegel.runtime.parsing.addresses import address_here, is_loopback, write_address
+from pegel.text.parsing.addresses import address_here, is_loopback, write_address
 from pegel_tools.cli.shared.login import login_credentials
 from pegel_tools.cli.shared.options import chosen_tls, cluster_options, fail, run
 from pegel_tools.cli.shared.output import echo
@@ -61,7 +61,7 @@ def _guard(
     from pegel.metrics.authenticator import HttpAuthenticator
     from pegel.metrics.users_file import ListedUsers
     from pegel.runtime.clock import RealClock
-    from pegel.runtime.disk import RealDisk
+    from pegel.runtime.disks.disk import RealDisk
     from pegel.security.tls import page_contexts
     from pegel.security.x509 import read_der
 
@@ -178,9 +178,9 @@ def exporter(
     async def work() -> None:
         from pegel.addons.queues.admin import ShareGroups
         from pegel.runtime.clock import RealClock
-        from pegel.runtime.disk import ThreadDiskQueue
-        from pegel.runtime.encryption import EncryptedNetwork
-        from pegel.runtime.network import RealNetwork
+        from pegel.runtime.disks.disk import ThreadDiskQueue
+        from pegel.runtime.networks.network import RealNetwork
+        from pegel.runtime.tls.encryption import EncryptedNetwork
         from pegel_tools.exporter.collect import ClusterWatch
         from pegel_tools.exporter.serve import Exporter
 

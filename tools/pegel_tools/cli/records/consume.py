@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Protocol
 
 import click
 
-from pegel.runtime.plurals import counted
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import counted
 from pegel_tools.addons.schemas.decoding import add_decoder_option
 from pegel_tools.cli.records.consume_limits import Limits, written_ends
 from pegel_tools.cli.records.csv_output import csv_heading

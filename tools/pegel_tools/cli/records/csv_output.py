@@ -7,7 +7,7 @@ import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from pegel.runtime.untrusted_text import visible
+from pegel.text.untrusted_text import visible
 from pegel_tools.cli.records.record_format import joined_headers, readable_time
 
 if TYPE_CHECKING:

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Literal
 
 from pegel.errors import PegelError, RequestTimeoutError, TransactionAbortedError
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.plurals import counted, span
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import counted, span
 from pegel_tools.cli.records.importing import Import, carry_out
 from pegel_tools.cli.records.input_lines import STANDARD_INPUT, InputLines
 from pegel_tools.cli.records.portions import Portions

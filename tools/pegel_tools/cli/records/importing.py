@@ -14,7 +14,7 @@ from pegel.producer.batch import failed_parts
 from pegel.producer.checks import unchanged_timestamps
 from pegel.producer.lines import Columns, Split, WrongLineError
 from pegel.producer.partitioner import grouped
-from pegel.runtime.plurals import counted, joined, span
+from pegel.text.plurals import counted, joined, span
 from pegel_tools.cli.records.input_lines import InputLines
 from pegel_tools.cli.records.portions import Portions
 from pegel_tools.cli.shared.options import arguments_checked

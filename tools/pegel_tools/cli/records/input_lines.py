@@ -12,8 +12,8 @@ from contextlib import suppress
 from functools import partial
 
 from pegel.producer.lines import ONE_PER_LINE, begins_indented_json
-from pegel.runtime.timeouts import time_limit
-from pegel.runtime.untrusted_text import Utf8Stream
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.untrusted_text import Utf8Stream
 from pegel_tools.cli.records.csv_input import CsvRows
 from pegel_tools.line_files import (
     binary_format_of,

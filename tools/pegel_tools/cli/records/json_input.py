@@ -19,7 +19,7 @@ from msgspec import Raw
 from msgspec.json import Decoder, Encoder
 
 from pegel.producer.lines import Columns, Headers, JsonLines, WrongLineError
-from pegel.runtime.parsing.times import parse_date
+from pegel.text.parsing.times import parse_date
 
 _ABSENT = Raw(b"")
 _QUOTE = ord('"')

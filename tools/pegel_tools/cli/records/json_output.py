@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.json import Encoder
 
-from pegel.runtime.untrusted_text import visible_json
+from pegel.text.untrusted_text import visible_json
 
 if TYPE_CHECKING:
     from pegel.protocol.record_batch.columns import RecordHeaders

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Literal, cast
 import click
 
 from pegel.producer.lines import Columns, PlainLines, Split
-from pegel.runtime.parsing.ack_modes import parse_acks
+from pegel.text.parsing.ack_modes import parse_acks
 from pegel_tools.cli.records.csv_input import (
     SEPARATORS,
     WholeRows,

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
-from pegel.runtime.untrusted_text import visible
+from pegel.text.untrusted_text import visible
 
 if TYPE_CHECKING:
     from pegel.types import ConsumerBatch

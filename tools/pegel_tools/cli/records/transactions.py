@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.cli.shared.group import Group
 from pegel_tools.cli.shared.login import as_seen
 from pegel_tools.cli.shared.options import cluster_options, connect, json_option
@@ -43,8 +43,9 @@ async def list_transactions(bootstrap: str, timeout: float, only_open: bool, as_
         jq -r '.transactions[].transactional_id'
     """
     from pegel.admin.types import OPEN_STATES
-    from pegel_tools.health.listings import listed_transactions
-    from pegel_tools.health.unchecked import Gaps, Unchecked
+    from pegel_tools.health.collecting.gaps import Gaps
+    from pegel_tools.health.collecting.listings import listed_transactions
+    from pegel_tools.health.judging.unchecked import Unchecked
 
     async with connect(bootstrap, timeout) as client:
         listed, why_incomplete = await listed_transactions(
@@ -152,7 +153,7 @@ async def hanging(
     pegel transactions hanging orders --abort
     """
     from pegel.errors import PegelError
-    from pegel_tools.health.hanging import abort_all_hanging, search
+    from pegel_tools.health.collecting.hanging import abort_all_hanging, search
 
     async with connect(bootstrap, timeout) as client:
         found, unknown = await (abort_all_hanging if aborts else search)(

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, field
 
-from pegel.runtime.disk import RealDisk
-from pegel.runtime.parsing import properties_file
-from pegel.runtime.plurals import counted
-from pegel.runtime.untrusted_text import decode_text
+from pegel.runtime.disks.disk import RealDisk
 from pegel.security import jaas
 from pegel.security.keystores import read_store
 from pegel.security.tls import Tls
+from pegel.text.parsing import properties_file
+from pegel.text.plurals import counted
+from pegel.text.untrusted_text import decode_text
 
 _PROTOCOLS = ("PLAINTEXT", "SASL_PLAINTEXT", "SSL", "SASL_SSL")
 _MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")

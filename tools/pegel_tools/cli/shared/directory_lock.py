@@ -11,7 +11,7 @@ from pathlib import Path
 
 import click
 
-from pegel.runtime.disk import Lock, LockedError, RealDisk
+from pegel.runtime.disks.disk import Lock, LockedError, RealDisk
 
 FILE = "up.lock"
 # `pegel down` locks this file for as long as it waits for `pegel up` to stop.

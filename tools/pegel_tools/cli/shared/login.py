@@ -237,8 +237,8 @@ def _token_in(path: str) -> str:
 
 def read_password(path: str | None = None, what: str = "password") -> str:
     """Read the first line of a file, or of standard input. Raises click.UsageError."""
-    from pegel.runtime.disk import SMALL_FILE_MAX, RealDisk, check_small
-    from pegel.runtime.untrusted_text import decode_text
+    from pegel.runtime.disks.disk import SMALL_FILE_MAX, RealDisk, check_small
+    from pegel.text.untrusted_text import decode_text
 
     name = path or "standard input"
     try:

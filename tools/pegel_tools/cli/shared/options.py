@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
 import click
 from click.core import ParameterSource
 
-from pegel.runtime.parsing.pairs import split_pair
+from pegel.text.parsing.pairs import split_pair
 from pegel_tools.cli.shared.command_config import chosen_properties
 from pegel_tools.cli.shared.group import BootstrapOption, ConnectionOption
 from pegel_tools.cli.shared.login import (
@@ -335,7 +335,7 @@ def parse_settings(settings: Iterable[str], hint: str) -> dict[str, str]:
         click.BadParameter: one is not such a pair, has a wrong unit, or is a retention time in
             seconds.
     """
-    from pegel.runtime.parsing.settings import short_retention
+    from pegel.text.parsing.settings import short_retention
     from pegel_tools.cli.shared.setting_values import brokers_value
 
     pairs = parse_pairs(settings, hint, "KEY=VALUE, such as retention.ms=3600000")

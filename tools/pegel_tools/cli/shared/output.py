@@ -21,10 +21,10 @@ from typing import TYPE_CHECKING, TextIO
 
 import click
 
-from pegel.runtime.untrusted_text import visible, visible_json
+from pegel.text.untrusted_text import visible, visible_json
 
 if TYPE_CHECKING:
-    from pegel_tools.health.unchecked import Gaps
+    from pegel_tools.health.collecting.gaps import Gaps
 
 # Lone surrogates, which never occur in valid text: they mark where colours begin and end.
 _COLOURS = {"red": "\ud801", "yellow": "\ud802", "green": "\ud803"}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from pegel.runtime.parsing.settings import is_retention_in_seconds, without_unit
+from pegel.text.parsing.settings import is_retention_in_seconds, without_unit
 from pegel_tools.cli.shared.times import show_seconds
 
 _WITH_UNIT = re.compile(r"[-+]?[0-9][0-9.,]*\s*[a-zA-Z].*")

@@ -1,4 +1,4 @@
-"""Types for options, based on the parsers in ``pegel.runtime.parsing``."""
+"""Types for options, based on the parsers in ``pegel.text.parsing``."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from typing import Any, Generic, TypeVar
 
 import click
 
-from pegel.runtime.parsing.ack_modes import parse_acks
-from pegel.runtime.parsing.addresses import Address, parse_address
-from pegel.runtime.parsing.sizes import parse_rate
-from pegel.runtime.parsing.times import parse_duration, parse_time
+from pegel.text.parsing.ack_modes import parse_acks
+from pegel.text.parsing.addresses import Address, parse_address
+from pegel.text.parsing.sizes import parse_rate
+from pegel.text.parsing.times import parse_duration, parse_time
 from pegel_tools.rates import parse_load_rate
 
 T = TypeVar("T")

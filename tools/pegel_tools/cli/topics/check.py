@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.plurals import counted, no_partition
+from pegel.text.plurals import counted, no_partition
 from pegel_tools.cli.shared.options import cluster_options, connect, json_option
 from pegel_tools.cli.shared.output import echo, print_json, show_progress
 from pegel_tools.cli.shared.vocabulary import partition_option

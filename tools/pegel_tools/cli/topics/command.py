@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Unpack
 
 import click
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.addons.queues.dead_letters.command import dead_letters
 from pegel_tools.cli.cluster.balance import (
     change_replication,
@@ -58,7 +58,7 @@ from pegel_tools.cli.topics.delete_topics import delete
 from pegel_tools.cli.topics.move_partition import move
 from pegel_tools.cli.topics.options import ONE_PER_TOPIC, partitions_option, replication_option
 from pegel_tools.cli.topics.trim import trim
-from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.health.collecting.optional_apis import if_supported
 from pegel_tools.sizes import size_text
 
 if TYPE_CHECKING:
@@ -140,10 +140,10 @@ async def list_topics(
     pegel topics list '^orders-'
     pegel topics list --json | jq -r '.topics[].name'
     """
-    from pegel_tools.health.health import under_replicated
-    from pegel_tools.health.reading import fresh_cluster
-    from pegel_tools.health.topic_sizes import topic_sizes
-    from pegel_tools.health.unchecked import Gaps
+    from pegel_tools.health.collecting.gaps import Gaps
+    from pegel_tools.health.collecting.requests import fresh_cluster
+    from pegel_tools.health.collecting.topic_sizes import topic_sizes
+    from pegel_tools.health.judging.checks.brokers import under_replicated
 
     gaps = Gaps()
     async with connect(bootstrap, timeout) as client:
@@ -195,9 +195,9 @@ async def describe(
     pegel topics describe orders
     pegel topics describe --under-replicated
     """
-    from pegel_tools.health.diagnosis import describe_without_controller
-    from pegel_tools.health.health import under_replicated
-    from pegel_tools.health.reading import fresh_cluster, read_damage
+    from pegel_tools.health.collecting.examination import describe_without_controller
+    from pegel_tools.health.collecting.requests import fresh_cluster, read_damage
+    from pegel_tools.health.judging.checks.brokers import under_replicated
     from pegel_tools.many_topics import ManyTopics
 
     if not names and not only_short:
@@ -242,7 +242,7 @@ async def _describe_short(
     has_controller: bool,
 ) -> None:
     """Offsets are left out: the leaders of these partitions may not respond."""
-    from pegel_tools.health.health import under_replicated
+    from pegel_tools.health.judging.checks.brokers import under_replicated
 
     if names:
         found = [await client.admin.describe_topic(name, timeout=timeout) for name in names]
@@ -496,7 +496,7 @@ async def _short(
     client: AsyncClient, topics: list[TopicDescription], timeout: float
 ) -> frozenset[TopicPartition]:
     """The under-replicated partitions; ongoing moves are looked up only if they could matter."""
-    from pegel_tools.health.health import under_replicated
+    from pegel_tools.health.judging.checks.brokers import under_replicated
 
     if not under_replicated(topics, ()):
         return frozenset()
@@ -523,7 +523,7 @@ def _health(topic: TopicDescription, short: frozenset[TopicPartition]) -> str:
 
 
 def _print_damage(topic: TopicDescription, damage: dict[tuple[str, int], dict[int, str]]) -> None:
-    from pegel_tools.health.health import damaged_replicas
+    from pegel_tools.health.judging.checks.brokers import damaged_replicas
 
     for p, broker, why in damaged_replicas(topic, damage):
         text = f"the replica of {topic.name}-{p.partition} on broker {broker} is damaged: {why}"

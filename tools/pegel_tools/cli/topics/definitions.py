@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, BinaryIO, NoReturn
 
 import click
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.cli.cluster.balance import change_replication, concurrent_option, limit_option
 from pegel_tools.cli.shared.login import as_seen
 from pegel_tools.cli.shared.options import cluster_options, connect, explain, fail, json_option

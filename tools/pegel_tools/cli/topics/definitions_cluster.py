@@ -23,7 +23,7 @@ from pegel_tools.copying.settings import (
     RETENTION_MS,
     TopicSettings,
 )
-from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.health.collecting.optional_apis import if_supported
 from pegel_tools.many_topics import Definition, ManyTopics, Outcome
 
 

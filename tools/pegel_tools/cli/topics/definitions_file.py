@@ -10,8 +10,8 @@ from difflib import get_close_matches
 from typing import Any
 
 from pegel.admin.admin import config_text
-from pegel.runtime.parsing.settings import is_retention_in_seconds
-from pegel.runtime.untrusted_text import decode_text
+from pegel.text.parsing.settings import is_retention_in_seconds
+from pegel.text.untrusted_text import decode_text
 from pegel_tools.cli.shared.setting_values import brokers_value
 from pegel_tools.many_topics import Definition
 

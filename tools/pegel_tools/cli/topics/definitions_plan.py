@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.copying.settings import (
     DELETE_RETENTION_MS,
     KEEPING,

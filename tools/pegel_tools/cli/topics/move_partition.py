@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from pegel.runtime.plurals import counted, no_partition
+from pegel.text.plurals import counted, no_partition
 from pegel_tools.cli.cluster.balance import limit_option, plan_document, show_plan
 from pegel_tools.cli.cluster.move_progress import apply
 from pegel_tools.cli.shared.options import cluster_options, connect, fail, json_option

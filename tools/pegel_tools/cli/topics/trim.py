@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.cli.shared.options import cluster_options, connect, json_option
 from pegel_tools.cli.shared.output import echo, print_json, print_table
 from pegel_tools.cli.shared.vocabulary import partition_option, preview_options, time_option
-from pegel_tools.health.optional_apis import if_supported
+from pegel_tools.health.collecting.optional_apis import if_supported
 
 if TYPE_CHECKING:
     from pegel.admin.types import PartitionDescription

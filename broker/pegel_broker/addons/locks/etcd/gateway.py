@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 
 from pegel.metrics.http_types import HttpRequest, Page, json_page
 from pegel.metrics.site import SiteRequest, Stream
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel_broker.addons.locks.etcd.errors import Code, EtcdError
 from pegel_broker.config.principal import ANONYMOUS, principal_of_user
 from pegel_broker.network.listener import ClientListener

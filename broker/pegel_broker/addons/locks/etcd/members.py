@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel.runtime.parsing.addresses import write_address
+from pegel.text.parsing.addresses import write_address
 from pegel_broker.addons.locks.etcd.caller import Caller
 from pegel_broker.addons.locks.etcd.fields import Fields, Json
 from pegel_controller.metadata import BrokerState

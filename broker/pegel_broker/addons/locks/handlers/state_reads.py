@@ -16,7 +16,7 @@ from pegel.protocol.messages.state_transaction import (
 from pegel.protocol.pre_encoded import EncodedList
 from pegel.protocol.schema import Message
 from pegel.protocol.shared_state import EVERYTHING, LAST_BACKUP
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel_broker.addons.locks.access import StateAccess
 from pegel_broker.addons.locks.handlers.state_messages import (
     LIMITS,

@@ -13,8 +13,8 @@ import sys
 import time
 from collections.abc import Callable
 
-from pegel.runtime.network import listen_on_loopback
-from pegel.runtime.parsing.addresses import write_address
+from pegel.runtime.networks.network import listen_on_loopback
+from pegel.text.parsing.addresses import write_address
 from pegel_broker.extension.cluster_page import ClusterContext, CommandResult, NodeCommand
 
 # A killed process holds its port until it is gone, and the next start needs that port.

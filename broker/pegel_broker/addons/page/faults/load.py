@@ -17,8 +17,8 @@ from pegel.cluster.list_offsets import LATEST
 from pegel.errors import PegelError
 from pegel.producer.producer import Producer
 from pegel.runtime import Clock
-from pegel.runtime.parsing.ack_modes import parse_acks
-from pegel.runtime.timeouts import end_tasks, time_limit
+from pegel.runtime.scheduling.timeouts import end_tasks, time_limit
+from pegel.text.parsing.ack_modes import parse_acks
 from pegel.types import TopicPartition
 
 TOPIC = "try-it"

@@ -17,9 +17,9 @@ from pegel.metrics.http import HttpServer, text_page
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
-from pegel.runtime.disk import RealDisk, ThreadDiskQueue
-from pegel.runtime.network import Listener, RealNetwork, accept_at
-from pegel.runtime.parsing.ack_modes import parse_acks
+from pegel.runtime.disks.disk import RealDisk, ThreadDiskQueue
+from pegel.runtime.networks.network import Listener, RealNetwork, accept_at
+from pegel.text.parsing.ack_modes import parse_acks
 from pegel_broker.addons.page.faults.load import PARTITION, TOPIC, ProbeLoad
 from pegel_broker.addons.page.faults.owner import OwnerLogin
 from pegel_broker.addons.page.faults.timeline import failure_timeline

@@ -15,7 +15,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
 from pegel.protocol.schema import Message
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.turns import completed
 from pegel_broker.addons.queues.feature import share_groups_offered
 from pegel_broker.addons.queues.handlers.share_groups import NOT_OFFERED, prepare_persister
 from pegel_broker.addons.queues.leader.fetch import Delivery

@@ -20,7 +20,7 @@ from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatResponse,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import Steps
+from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.addons.queues.feature import share_groups_offered
 from pegel_broker.addons.queues.group.group import ShareGroup, ShareMember
 from pegel_broker.addons.queues.group.groups import JOINS, ShareGroupMembers

@@ -17,8 +17,8 @@ from pegel.protocol.messages import read_share_group_state as r
 from pegel.protocol.messages import read_share_group_state_summary as s
 from pegel.protocol.messages import write_share_group_state as w
 from pegel.protocol.schema import Message
-from pegel.runtime.steps import listed
-from pegel.runtime.turns import completed
+from pegel.runtime.scheduling.steps import listed
+from pegel.runtime.scheduling.turns import completed
 from pegel_broker.addons.queues.service import Queues
 from pegel_broker.addons.queues.state.records import (
     SharePartitionKey,

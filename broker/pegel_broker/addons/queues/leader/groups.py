@@ -10,7 +10,7 @@ from functools import partial
 from typing import NamedTuple
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.steps import ELEMENTS_PER_TURN, Steps
+from pegel.runtime.scheduling.steps import ELEMENTS_PER_TURN, Steps
 from pegel_broker.addons.queues.feature import dead_letters_offered
 from pegel_broker.addons.queues.leader.batch_cache import CacheMemory
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter

@@ -13,8 +13,8 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.alarm import Alarm
-from pegel.runtime.callbacks import ignore
+from pegel.runtime.scheduling.alarm import Alarm
+from pegel.runtime.scheduling.callbacks import ignore
 from pegel_broker.addons.queues.leader.archiver import Archiver
 from pegel_broker.addons.queues.leader.batch_cache import BatchCache, CacheMemory, cache_of
 from pegel_broker.addons.queues.leader.dead_letters import DeadLetterWriter

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from pegel.runtime.iso_duration import duration_ms
+from pegel.text.parsing.iso_duration import duration_ms
 from pegel_broker.addons.queues.leader.partition import ShareLimits
 from pegel_controller.config import Value
 from pegel_controller.config.group_keys import BY_DURATION

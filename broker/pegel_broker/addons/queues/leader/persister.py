@@ -25,8 +25,8 @@ from pegel.protocol.messages.read_share_group_state import (
     ReadStateData,
 )
 from pegel.protocol.schema import Message
-from pegel.runtime.timeouts import end_tasks
-from pegel.runtime.turn_budget import TurnBudget
+from pegel.runtime.scheduling.timeouts import end_tasks
+from pegel.runtime.scheduling.turn_budget import TurnBudget
 from pegel_broker.addons.queues.leader.partition import StateChanges
 from pegel_broker.addons.queues.state.records import SharePartitionKey
 from pegel_broker.addons.queues.state.runs import StateBatch

@@ -6,7 +6,7 @@ import asyncio
 from typing import NamedTuple, Protocol
 
 from pegel.addons.queues.job import Job
-from pegel.runtime.plurals import span
+from pegel.text.plurals import span
 
 
 class Failure(NamedTuple):

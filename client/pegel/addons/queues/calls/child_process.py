@@ -23,8 +23,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from pegel.addons.queues.calls.child import WORKER_SIGNALS
 from pegel.addons.queues.calls.messages import LENGTH, LogLine, Result, encode
 from pegel.addons.queues.calls.threads import Threads
-from pegel.runtime.process_family import Guard, ProcessFamily
-from pegel.runtime.timeouts import shielded
+from pegel.runtime.processes.process_family import Guard, ProcessFamily
+from pegel.runtime.scheduling.timeouts import shielded
 
 _CHILD = (
     "import sys; sys.path[:] = sys.argv[2:]; "

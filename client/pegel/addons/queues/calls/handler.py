@@ -15,9 +15,9 @@ from pegel.addons.queues.calls import django_hooks, hooks
 from pegel.addons.queues.calls.caller import Failure
 from pegel.addons.queues.dead_letters import describe_error
 from pegel.addons.queues.job import Job, Outcome, describe_outcome
+from pegel.arguments.checks import check_function
 from pegel.consumer.reading.deserialized import SchemaDeserializer
 from pegel.errors import PegelError
-from pegel.runtime.arguments import check_function
 
 _NO_GENERATOR = "a worker's function cannot be a generator: calling one does not run it"
 

@@ -13,7 +13,7 @@ from contextlib import (
 )
 from typing import Any
 
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 
 Manager = AbstractContextManager[Any] | AbstractAsyncContextManager[Any]
 

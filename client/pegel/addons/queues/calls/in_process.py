@@ -27,7 +27,7 @@ from pegel.addons.queues.calls.unawaited import dropped_coroutines
 from pegel.addons.queues.dead_letters import describe_error
 from pegel.addons.queues.job import Job
 from pegel.errors import PegelError
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.scheduling.timeouts import end_tasks
 
 T = TypeVar("T")
 _log = logging.getLogger("pegel.worker")

@@ -22,7 +22,7 @@ from pegel.addons.queues.calls.threads import Threads
 from pegel.addons.queues.dead_letters import describe_error
 from pegel.addons.queues.job import Job
 from pegel.errors import PegelError
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 
 # Seconds for an idle child to run its exit handlers when the worker stops.
 _EXIT = 5.0

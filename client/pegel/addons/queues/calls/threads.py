@@ -14,7 +14,7 @@ from functools import partial
 from queue import SimpleQueue
 from typing import Any, TypeVar, cast
 
-from pegel.runtime.threads import START_RETRY, try_start
+from pegel.runtime.processes.threads import START_RETRY, try_start
 
 T = TypeVar("T")
 # The result of a call, or its error.

@@ -18,7 +18,7 @@ from functools import cache
 from types import CoroutineType
 from typing import Any
 
-from pegel.runtime.caller import setting
+from pegel.runtime.processes.caller import setting
 
 _HOOK = "_warn_unawaited_coroutine"
 _dropped: ContextVar[list[str]] = ContextVar("dropped")

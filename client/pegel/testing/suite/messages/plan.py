@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.schema import Message
-from pegel.runtime.plurals import span
+from pegel.text.plurals import span
 
 
 class RequestAction(Enum):

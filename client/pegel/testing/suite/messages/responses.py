@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from difflib import get_close_matches
 from typing import Any
 
+from pegel.arguments.checks import check_text
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.error_responses import can_fail
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.metadata import MetadataResponsePartition
 from pegel.protocol.schema import Message, Struct
-from pegel.runtime.arguments import check_text
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
 

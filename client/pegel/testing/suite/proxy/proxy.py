@@ -16,9 +16,9 @@ from typing import Any, Protocol
 
 from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 from pegel.protocol.schema import Message
-from pegel.runtime.free_ports import HOST, Ports
-from pegel.runtime.network import Listener, accept_at, listen_on_loopback
-from pegel.runtime.timeouts import end_tasks
+from pegel.runtime.networks.free_ports import HOST, Ports
+from pegel.runtime.networks.network import Listener, accept_at, listen_on_loopback
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel.testing.suite.messages.clients import Clients, Member, Peer
 from pegel.testing.suite.messages.events import Exchange, OnNote
 from pegel.testing.suite.messages.names import Names

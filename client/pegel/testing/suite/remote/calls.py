@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
-from pegel.runtime.arguments import check_text, check_whole
+from pegel.arguments.checks import check_text, check_whole
 from pegel.testing.suite.faults import Broker
 from pegel.testing.suite.kafka import Kafka
 

@@ -13,8 +13,8 @@ from http.server import BaseHTTPRequestHandler
 from typing import Any
 
 from pegel.errors import PegelError
-from pegel.runtime.free_ports import HOST
-from pegel.runtime.threaded_http import ThreadedHttpServer
+from pegel.runtime.networks.free_ports import HOST
+from pegel.runtime.networks.threaded_http import ThreadedHttpServer
 from pegel.testing.suite.faults import Fault
 from pegel.testing.suite.kafka import Kafka, Snapshot
 from pegel.testing.suite.remote.calls import CallError, call

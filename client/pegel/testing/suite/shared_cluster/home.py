@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 import pegel
-from pegel.runtime.own_programs import module_command
+from pegel.runtime.processes.own_programs import module_command
 
 __tracebackhide__ = True  # pytest shows the line of the test instead
 

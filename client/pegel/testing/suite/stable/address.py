@@ -17,8 +17,8 @@ from typing import NamedTuple
 from pegel.client import AsyncClient
 from pegel.errors import PegelError
 from pegel.protocol.api_keys import ApiKey
-from pegel.runtime.free_ports import HOST
-from pegel.runtime.network import Listener, accept_at, listen_on_loopback
+from pegel.runtime.networks.free_ports import HOST
+from pegel.runtime.networks.network import Listener, accept_at, listen_on_loopback
 from pegel.testing.suite import real_time
 from pegel.testing.suite.messages.names import Names
 from pegel.testing.suite.proxy.connection import Connection

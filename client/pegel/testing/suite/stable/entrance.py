@@ -8,8 +8,8 @@ import threading
 from collections.abc import Callable
 from contextlib import ExitStack
 
-from pegel.runtime.free_ports import HOST
-from pegel.runtime.network import listen_on_loopback
+from pegel.runtime.networks.free_ports import HOST
+from pegel.runtime.networks.network import listen_on_loopback
 
 
 class Entrance:

@@ -16,7 +16,7 @@ from pegel.admin.types import ConfigSource
 from pegel.client import AsyncClient
 from pegel.errors import GroupNotEmptyError, GroupNotFoundError
 from pegel.protocol.api_keys import ApiKey
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.testing.suite.messages.clients import Clients, Member
 from pegel.testing.suite.messages.names import Names
 from pegel.testing.suite.messages.origins import Origins

@@ -12,7 +12,6 @@ from pegel.client import AsyncClient
 from pegel.cluster.list_offsets import LATEST
 from pegel.errors import PegelError, TopicNotFoundError
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.plurals import counted
 from pegel.testing.suite.messages.clients import Clients, Identity, Peer
 from pegel.testing.suite.messages.events import Place
 from pegel.testing.suite.messages.names import Names
@@ -20,6 +19,7 @@ from pegel.testing.suite.messages.origins import Origins
 from pegel.testing.suite.messages.responses import errors_in
 from pegel.testing.suite.state.contents import own_config
 from pegel.testing.suite.state.leaders import brokers_agree
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 
 Config = Mapping[str, str | int | float | bool | None]

@@ -20,7 +20,7 @@ from pegel.errors import (
     TopicNotFoundError,
     UnsupportedVersionError,
 )
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.testing.suite.messages.events import Acquire, Log, Place, Read, Write
 from pegel.testing.suite.messages.names import Names
 from pegel.testing.suite.state.leaders import newest_epochs

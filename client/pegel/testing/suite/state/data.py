@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 
 from pegel.producer.lines import Columns, JsonLines, PlainLines
-from pegel.runtime.parsing.tables import read_table
-from pegel.runtime.untrusted_text import Utf8Stream
+from pegel.text.parsing.tables import read_table
+from pegel.text.untrusted_text import Utf8Stream
 
 TABLES = (".csv", ".tsv")
 # The whole file is held in memory, several times over.

@@ -21,9 +21,9 @@ from pegel.protocol.messages.metadata import (
     MetadataRequestTopic,
     MetadataResponse,
 )
-from pegel.runtime.plurals import no_partition
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.testing.suite import real_time
+from pegel.text.plurals import no_partition
 from pegel.types import TopicPartition
 
 # Seconds to wait for a broker that does not respond, and until a majority has responded.

@@ -9,9 +9,9 @@ from pegel.addons.queues.offsets import share_positions
 from pegel.admin.types import ConfigResourceType, ConfigSource
 from pegel.client import AsyncClient
 from pegel.errors import GroupNotFoundError, PegelError
-from pegel.runtime.plurals import counted
 from pegel.testing.suite.messages.events import Place
 from pegel.testing.suite.messages.names import Names
+from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 
 _RESET = "share.auto.offset.reset"

@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from itertools import pairwise
 
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.plurals import counted, span
 from pegel.testing.suite.messages.events import (
     Begin,
     Commit,
@@ -37,6 +36,7 @@ from pegel.testing.suite.verdicts.commits import CommitRewind, in_effect
 from pegel.testing.suite.verdicts.history import History
 from pegel.testing.suite.verdicts.sends import Send
 from pegel.testing.suite.verdicts.timeline import shown
+from pegel.text.plurals import counted, span
 
 _LONG = 0.5  # seconds without a response
 _STUCK = 3  # restarts at the same record

@@ -11,7 +11,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 
-from pegel.runtime.plurals import counted
 from pegel.testing.suite.messages.events import (
     Acquire,
     AnyRecord,
@@ -34,6 +33,7 @@ from pegel.testing.suite.verdicts.history import History
 from pegel.testing.suite.verdicts.jobs import Jobs, Problem
 from pegel.testing.suite.verdicts.sends import Send, identity, lasting, sends
 from pegel.testing.suite.verdicts.timeline import shown
+from pegel.text.plurals import counted
 
 _WAS_REPORTED = "; the program was told, by its delivery callback or future, and has to act on that"
 _AT_LEAST_ONCE = "Kafka delivers at least once, so the handler must tolerate duplicates"

@@ -13,7 +13,6 @@ from typing import NamedTuple
 
 from pegel.addons.queues.job import Outcome
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.plurals import counted, span
 from pegel.testing.suite.messages.events import (
     Acquire,
     Event,
@@ -25,6 +24,7 @@ from pegel.testing.suite.messages.events import (
     notes_about,
 )
 from pegel.testing.suite.verdicts.timeline import named_jobs, shown
+from pegel.text.plurals import counted, span
 
 _LATE = ErrorCode.INVALID_RECORD_STATE
 # With these, a broker has changed nothing. After others, such as that it does not lead any more,

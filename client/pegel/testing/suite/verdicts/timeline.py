@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from pegel.addons.queues.job import Outcome
-from pegel.runtime.plurals import counted, span
 from pegel.testing.suite.messages.events import (
     Acquire,
     Assign,
@@ -27,6 +26,7 @@ from pegel.testing.suite.messages.events import (
     Write,
 )
 from pegel.testing.suite.verdicts.history import History
+from pegel.text.plurals import counted, span
 
 _VALUE_MAX = 40
 _SAID = {

@@ -19,7 +19,7 @@ function Remedy({ label, text }) {
   return html`<p class="remedy">${label && `${label} `}<${Advice} text=${text} /></p>`;
 }
 
-/** The causes, then their effects, then the remedies: see ``causes.py``. */
+/** The causes, then their effects, then the remedies: see ``incidents.py``. */
 function Incident({ incident: { health, causes, effects } }) {
   const isUnchecked = causes[0].kind === "unchecked";
   // Of a problem in a healthy cluster, such as a group that stands still, the sign is no good news.

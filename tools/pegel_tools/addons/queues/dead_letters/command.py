@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.cli.shared.options import cluster_options, connect, fail, json_option
 from pegel_tools.cli.shared.output import echo, print_json, print_table, put_bytes, show_progress
 

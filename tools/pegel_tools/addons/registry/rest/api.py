@@ -12,7 +12,7 @@ from urllib.parse import unquote
 from pegel.metrics.histogram import SECONDS, Histogram
 from pegel.metrics.http_types import HttpRequest, Page
 from pegel.metrics.site import SiteRequest
-from pegel.runtime.timeouts import shielded
+from pegel.runtime.scheduling.timeouts import shielded
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
 from pegel_tools.addons.registry.core.rights import Rights
 from pegel_tools.addons.registry.rest import schemas, settings, subjects

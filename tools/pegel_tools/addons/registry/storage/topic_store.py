@@ -31,7 +31,7 @@ from pegel import (
     RecordTooLargeError,
     UnsupportedVersionError,
 )
-from pegel.runtime.timeouts import time_limit
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel_tools.addons.registry.core.decisions import Decision
 from pegel_tools.addons.registry.core.errors import Code, RegistryError
 from pegel_tools.addons.registry.core.records import NOOP, encode

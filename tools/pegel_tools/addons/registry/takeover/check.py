@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from pegel import AsyncClient
 from pegel.runtime import Clock
-from pegel.runtime.plurals import counted
+from pegel.text.plurals import counted
 from pegel_tools.addons.registry.core.decisions import Policy
 from pegel_tools.addons.registry.core.state import State
 from pegel_tools.addons.registry.examiner import CachingParser

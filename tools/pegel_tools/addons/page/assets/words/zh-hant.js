@@ -142,7 +142,7 @@ export const zh = {
   "news.replicas": ({ list }) => `副本現在是 ${list}`,
   "news.because": ({ why }) => `（${why}）`,
 
-  // The verdict, as ``verdict.py``, ``health.py`` and ``writes.py`` tell it.
+  // The verdict, as ``health/judging`` tells it.
   "headline.empty": "還沒有主題",
   "headline.all": "所有分割區都能寫入，任何 acks 都可以",
   "headline.one side": ({ brokers }) => `什麼都不能寫入：就 broker ${brokers.join("、")} 所知，沒有 controller 在領導。其他 broker 若仍在執行，可能正自行運作：請改問其中一個`,

@@ -1,0 +1,1 @@
+"""Checks the arguments of the client's methods, and explains the usual mistakes."""

@@ -1,0 +1,1 @@
+"""The lines that nodes and clients write about themselves."""

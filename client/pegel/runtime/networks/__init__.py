@@ -1,0 +1,1 @@
+"""The network interface, with host names and ports, and plain HTTP for threads."""

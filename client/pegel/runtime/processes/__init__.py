@@ -1,0 +1,1 @@
+"""Processes and threads: how they start, what limits them, and how they end."""

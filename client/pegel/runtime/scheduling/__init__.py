@@ -1,0 +1,1 @@
+"""Shares one event loop fairly: timers, time limits, and long work in short steps."""

@@ -1,0 +1,1 @@
+"""TLS, as a network that wraps another."""

@@ -1,0 +1,1 @@
+"""Text from people and for people: parsers of typed values, and the parts of messages."""

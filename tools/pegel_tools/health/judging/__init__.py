@@ -1,0 +1,1 @@
+"""Finds the problems in facts about a cluster. Begin with ``verdict.py``."""

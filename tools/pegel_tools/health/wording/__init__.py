@@ -1,0 +1,1 @@
+"""Explains partitions, groups and events in sentences, as ``pegel explain`` prints them."""
