@@ -16,7 +16,7 @@ from pegel.errors import ConnectionFailedError, PegelError, RequestTimeoutError,
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.runtime.kinds import TRANSACTIONS
-from pegel_tools.health.collecting import requests as reading
+from pegel_tools.health.collecting import requests
 from pegel_tools.health.collecting.examination import (
     diagnose_group,
     examine,
@@ -212,7 +212,7 @@ def test_a_coordinator_that_failed_to_load_hides_groups_and_transactions():
 def test_a_topic_that_is_deleted_meanwhile_is_no_gap():
     with _in_use() as told:
         gaps = Gaps()
-        held = told.run(reading.open_transactions(told.client, [("gone", 0), ("t", 0)], 1.0, gaps))
+        held = told.run(requests.open_transactions(told.client, [("gone", 0), ("t", 0)], 1.0, gaps))
         assert (list(held), gaps.found) == ([("t", 0)], [])
 
 
@@ -227,7 +227,7 @@ def test_a_denied_topic_does_not_hide_the_transactions_of_others(monkeypatch):
 
         monkeypatch.setattr(told.client.admin, "held_back", held_back)
         wanted = [("secret", 0), ("t", 0)]
-        assert list(told.run(reading.open_transactions(told.client, wanted, 1.0, gaps))) == [
+        assert list(told.run(requests.open_transactions(told.client, wanted, 1.0, gaps))) == [
             ("t", 0)
         ]
         assert [(one.what, one.cause) for one in gaps.found] == [("transactions", "denied")]
@@ -238,7 +238,7 @@ def test_deleting_a_topic_that_a_group_reads_never_makes_health_unknown():
         await told.client.create_topic(name, partitions=1, replication=3)
         await told.client.send_many(name, [b"1", b"2"])
         await told.client.admin.alter_group_offsets("g", {(name, 0): 1})
-        reads = asyncio.ensure_future(reading.read_groups(told.client, (), 5.0, gaps))
+        reads = asyncio.ensure_future(requests.read_groups(told.client, (), 5.0, gaps))
         await asyncio.sleep(delay)
         await told.client.admin.delete_topic(name)
         await reads
@@ -251,7 +251,7 @@ def test_deleting_a_topic_that_a_group_reads_never_makes_health_unknown():
 
 
 def test_groups_beyond_the_limit_are_counted(monkeypatch):
-    monkeypatch.setattr(reading, "GROUPS_MAX", 1)
+    monkeypatch.setattr(requests, "GROUPS_MAX", 1)
     with _in_use() as told:
         found = told.run(_health(told.client))
         assert worst(found.problems) is Health.HEALTHY

@@ -29,7 +29,7 @@ from pegel.config import ClientOptions
 from pegel.errors import PegelError, RequestTimeoutError
 from pegel_tools.addons.page.live import Live
 from pegel_tools.health.collecting.examination import examine
-from pegel_tools.health.judging.checks import brokers as health
+from pegel_tools.health.judging.checks import groups as checks
 from pegel_tools.health.judging.checks.groups import REBALANCE_SECONDS
 
 TRUE_AFTER = 2
@@ -311,7 +311,7 @@ def test_a_group_that_waits_for_a_member_is_named_while_it_waits() -> None:
 
 
 def test_a_group_that_does_not_read_is_named_until_it_does(monkeypatch) -> None:
-    monkeypatch.setattr(health, "UNREAD_SECONDS", 8.0)
+    monkeypatch.setattr(checks, "UNREAD_SECONDS", 8.0)
     with story() as told:
         screen, reader = Screen(told), Reader(told, "reader")
         told.pass_time(4.0)

@@ -21,7 +21,7 @@ from pegel.admin.events import (
 from pegel.admin.types import ClusterDescription, TopicDescription
 from pegel.client import AsyncClient
 from pegel.errors import AuthorizationError, PegelError
-from pegel_tools.health.collecting import requests as reading
+from pegel_tools.health.collecting import requests
 from pegel_tools.health.collecting.disks import DiskState, probe_disks
 from pegel_tools.health.collecting.gaps import Gaps
 from pegel_tools.health.collecting.optional_apis import if_supported
@@ -137,40 +137,40 @@ class Collector:
 
     async def _read_view(self, client: AsyncClient, gaps: Gaps) -> None:
         asked = self.facts.answering
-        levels, silent = await reading.read_levels(client, asked, self._patience.request, gaps)
+        levels, silent = await requests.read_levels(client, asked, self._patience.request, gaps)
         view = view_of(self.facts.cluster, self.facts.topics, levels, asked - silent, View())
         await asyncio.sleep(0)  # both steps go through all partitions
         self.on_view(view)
 
     async def read_history(self, client: AsyncClient, gaps: Gaps) -> None:
         """Only Pegel has a history."""
-        asking = if_supported(reading.read_history(client, "", -1, self._patience.request), [])
+        asking = if_supported(requests.read_history(client, "", -1, self._patience.request), [])
         self.on_events(await gaps.read("history", asking, []))
 
     async def read_moves(self, client: AsyncClient, gaps: Gaps) -> None:
-        moves = await reading.read_moves(client, self._patience.request, gaps)
+        moves = await requests.read_moves(client, self._patience.request, gaps)
         self.facts = replace(self.facts, moves=moves)
 
     async def read_nodes(self, client: AsyncClient, gaps: Gaps) -> None:
-        quorum = await reading.read_quorum(client, self._patience.request, gaps)
-        nodes = await reading.read_nodes(client, self._patience.request, gaps)
-        countdowns = await reading.read_countdowns(
+        quorum = await requests.read_quorum(client, self._patience.request, gaps)
+        nodes = await requests.read_nodes(client, self._patience.request, gaps)
+        countdowns = await requests.read_countdowns(
             client, self.facts.cluster, self._patience.request, gaps
         )
         self.facts = replace(self.facts, quorum=quorum, nodes=nodes, countdowns=countdowns)
 
     async def read_transactions(self, client: AsyncClient, gaps: Gaps) -> None:
-        held = await reading.held_back(client, self.facts.topics, self._patience.request, gaps)
+        held = await requests.held_back(client, self.facts.topics, self._patience.request, gaps)
         self.facts = replace(self.facts, held=held)
 
     async def read_groups(self, client: AsyncClient, gaps: Gaps) -> None:
-        groups = await reading.read_groups(client, self.facts.topics, self._patience.request, gaps)
+        groups = await requests.read_groups(client, self.facts.topics, self._patience.request, gaps)
         self.facts = replace(self.facts, groups=self._rebalances.look(groups, self._now()))
 
     async def read_minimum(self, client: AsyncClient, gaps: Gaps) -> None:
         timeout, found = self._patience.topic_settings, None
         try:
-            found = await reading.read_minimum(client, self.facts.topics, timeout, gaps)
+            found = await requests.read_minimum(client, self.facts.topics, timeout, gaps)
         finally:
             known = self.facts.min_insync_replicas if found is None else found
             self.facts = replace(
@@ -179,15 +179,15 @@ class Collector:
 
     async def read_addons(self, client: AsyncClient, gaps: Gaps) -> None:
         timeout = self._patience.topic_settings
-        problems = await reading.find_addon_problems(client, self.facts.topics, timeout, gaps)
+        problems = await requests.find_addon_problems(client, self.facts.topics, timeout, gaps)
         self.facts = replace(self.facts, addon_problems=problems)
 
     async def read_settings(self, client: AsyncClient, gaps: Gaps) -> None:
         timeout = self._patience.request
-        self._on_settings(await reading.read_settings(client, self.facts.answering, timeout, gaps))
+        self._on_settings(await requests.read_settings(client, self.facts.answering, timeout, gaps))
 
     def _on_settings(self, settings: Mapping[int, Settings]) -> None:
-        reserved = {**self.facts.reserved, **reading.reserved_bytes(settings)}
+        reserved = {**self.facts.reserved, **requests.reserved_bytes(settings)}
         self.facts = replace(self.facts, settings=settings, reserved=reserved)
 
     async def read_writable(self, client: AsyncClient, gaps: Gaps) -> None:
@@ -197,7 +197,7 @@ class Collector:
             writable = {(t.name, p.partition) for t in facts.topics for p in t.partitions}
         else:
             timeout = self._patience.request
-            writable = await reading.read_writable(client, facts.answering, timeout, gaps)
+            writable = await requests.read_writable(client, facts.answering, timeout, gaps)
         self.facts = replace(self.facts, writable=writable)
 
     async def read_disks(self, client: AsyncClient, gaps: Gaps) -> None:
@@ -213,7 +213,7 @@ class Collector:
         log_dirs = [one for disks in found.values() for one in disks.log_dirs or ()]
         if new := {one.node_id for one in log_dirs} - self.facts.settings.keys():
             # A broker's settings decide when its disk is full.
-            settings = await reading.read_settings(client, new, patience.request, gaps)
+            settings = await requests.read_settings(client, new, patience.request, gaps)
             self._on_settings({**self.facts.settings, **settings})
 
         def having(state: DiskState) -> set[int]:
@@ -271,7 +271,7 @@ async def collect(client: AsyncClient, timeout: float) -> ClusterFacts:
     patience = Patience(wait, wait, disk=wait, slow_disk=wait / 4, standstill=_STANDSTILL_SECONDS)
     now = asyncio.get_running_loop().time
     collector = Collector(patience, now, client._cluster.clock.wall_ms)
-    cluster, undecided = await reading.fresh_cluster(client, timeout)
+    cluster, undecided = await requests.fresh_cluster(client, timeout)
     try:
         topics = await client.admin.list_topics(
             internal=True, timeout=timeout if undecided is None else wait
