@@ -174,25 +174,31 @@ _CAMPAIGNS = {
     ),
     "jobs": Tool(
         "run jobs that fail, hang and crash while brokers die",
-        "dev.campaigns.jobs --jobs {JOBS:-10000}",
+        "dev.campaigns.addons.queues --jobs {JOBS:-10000}",
     ),
     "shared-state": Tool(
-        "kill and pause nodes, and check locks and shared values", "dev.campaigns.shared_state"
+        "kill and pause nodes, and check locks and shared values", "dev.campaigns.addons.locks"
     ),
     "registry": Tool(
-        "kill and pause three schema registries and their brokers", "dev.campaigns.registry"
+        "kill and pause three schema registries and their brokers",
+        "dev.campaigns.addons.registry.failover",
     ),
     "schema-changes": Tool(
-        "check the registry's verdicts on random changes (Java)", "dev.campaigns.schema_changes"
+        "check the registry's verdicts on random changes (Java)",
+        "dev.campaigns.addons.registry.schema_changes",
     ),
     "mirror": Tool(
         "test the mirror: WITH=outage or slow (root), move (Java), backlog or verdicts",
-        "dev.campaigns.mirror.{WITH:-outage}",
+        "dev.campaigns.addons.mirror.{WITH:-outage}",
     ),
     "corrected": Tool(
-        "run correct programs under all faults of the pytest fixture", "dev.campaigns.corrected"
+        "run correct programs under all faults of the pytest fixture",
+        "dev.campaigns.addons.fixture.corrected",
     ),
-    "shop": Tool("run 1,000 tests of an application that keeps its clients", "dev.campaigns.shop"),
+    "shop": Tool(
+        "run 1,000 tests of an application that keeps its clients",
+        "dev.campaigns.addons.fixture.shop",
+    ),
     "small-site": Tool(
         "write 10 GB through a node with 256 MB and a disk of 1 GB (root)",
         "dev.campaigns.small_site",

@@ -12,6 +12,8 @@ from prometheus_client import CollectorRegistry, GCCollector, ProcessCollector
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from pegel.metrics.clients import CLIENTS
 from pegel.metrics.declaration import HISTOGRAM, Metric
+from pegel_addons.mirror.cli.metrics import MIRROR
+from pegel_addons.registry.server.metrics import REGISTRY
 from pegel_bench.report.declared import BENCH
 from pegel_broker.monitoring.metrics.declared import (
     BROKER,
@@ -21,8 +23,6 @@ from pegel_broker.monitoring.metrics.declared import (
 )
 from pegel_broker.monitoring.metrics.group_lag import MAX_SERIES
 from pegel_deploy.files import packaged
-from pegel_tools.addons.mirror.metrics import MIRROR
-from pegel_tools.addons.registry.metrics import REGISTRY
 from pegel_tools.exporter.declared import EXPORTER
 
 _HEAD = """\

@@ -80,11 +80,11 @@ _EXPORTS = {
     "RecordMetadata": "pegel.types",
     "SendResult": "pegel.types",
     "TopicPartition": "pegel.types",
-    "Job": "pegel.addons.queues.job",
-    "AsyncQueue": "pegel.addons.queues.queue:Queue",
-    "Queue": "pegel.addons.queues.sync",
-    "SchemaRegistry": "pegel.addons.schemas.serializers",
-    "OpenTelemetry": "pegel.addons.tracing.opentelemetry",
+    "Job": "pegel.queues.job",
+    "AsyncQueue": "pegel.queues.queue:Queue",
+    "Queue": "pegel.sync.queue",
+    "SchemaRegistry": "pegel.schemas.serializers",
+    "OpenTelemetry": "pegel.tracing.opentelemetry",
 }
 
 if TYPE_CHECKING:  # `make docs` writes the table out for tools that only read code

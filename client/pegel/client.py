@@ -17,17 +17,6 @@ from types import TracebackType
 from typing import Any, Protocol
 from weakref import WeakSet
 
-from pegel.addons.locks.election import Election
-from pegel.addons.locks.lock import Lock
-from pegel.addons.locks.locks import Locks
-from pegel.addons.locks.state import State
-from pegel.addons.queues.admin import ShareGroups
-from pegel.addons.queues.calls.handler import Handler
-from pegel.addons.queues.job import Job
-from pegel.addons.queues.queue import Queue
-from pegel.addons.queues.queues import Queues
-from pegel.addons.queues.work_options import WorkOptions
-from pegel.addons.queues.worker import StopEvent
 from pegel.admin.admin import Admin
 from pegel.arguments.checks import as_timeout, check_number
 from pegel.arguments.integers import as_int
@@ -61,11 +50,22 @@ from pegel.consumer.interceptors import ConsumerInterceptor, InterceptedConsumer
 from pegel.consumer.reading.deserialized import Deserializers
 from pegel.consumer.topics import parse_topics
 from pegel.errors import ClosedError, PegelError
+from pegel.locks.election import Election
+from pegel.locks.lock import Lock
+from pegel.locks.locks import Locks
+from pegel.locks.state import State
 from pegel.producer import unclosed
 from pegel.producer.intercepted import InterceptedProducer
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.producer import Producer
 from pegel.producer.serializers import Serializer, Serializers
+from pegel.queues.admin import ShareGroups
+from pegel.queues.calls.handler import Handler
+from pegel.queues.job import Job
+from pegel.queues.queue import Queue
+from pegel.queues.queues import Queues
+from pegel.queues.work_options import WorkOptions
+from pegel.queues.worker import StopEvent
 from pegel.runtime import Clock, Network
 from pegel.runtime.clock import RealClock
 from pegel.runtime.networks.network import RealNetwork

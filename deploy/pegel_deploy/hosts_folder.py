@@ -7,12 +7,12 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from pegel_broker.config.node_config import NodeConfig
-from pegel_broker.local_cluster.layout import new_cluster_id
 from pegel_broker.security.certificate_authority import needs_renewal
 from pegel_deploy import files, settings
 from pegel_deploy import plan as planning
 from pegel_deploy.authority import Authority, is_for, names_in
 from pegel_deploy.files import SECRET, read_if_there, save
+from pegel_deploy.local_cluster.layout import new_cluster_id
 from pegel_deploy.plan import ClusterPlan, Host
 from pegel_deploy.settings import SHARED_FILE, PlanError
 

@@ -7,13 +7,13 @@ from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
-from pegel_broker.local_cluster.layout import new_cluster_id
 from pegel_deploy import files, settings
 from pegel_deploy import kubernetes as kube
 from pegel_deploy import plan as planning
 from pegel_deploy.authority import Authority
 from pegel_deploy.files import SECRET, read_if_there, save
 from pegel_deploy.kubernetes import Options
+from pegel_deploy.local_cluster.layout import new_cluster_id
 
 SETTINGS_FILE = "server.properties"
 

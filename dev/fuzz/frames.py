@@ -19,8 +19,8 @@ from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.record_batch.compression import Codec
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime.version import NUMBER
+from pegel_addons.locks.controller.extension import LOCKS_EXTENSION
 from pegel_broker.handlers.registry import advertised
-from pegel_controller.addons.locks.extension import LOCKS_EXTENSION
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.messages import AppendRequest, SnapshotChunk, VoteRequest, encode

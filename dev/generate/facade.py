@@ -65,7 +65,7 @@ FACADES = (
         "addons/queues/sync.py", "Queue", "addons.queues.queue.Queue", ("addons/queues/queue.py",),
         "Jobs for one worker",
         "from collections.abc import Iterator\n"
-        "from pegel.addons.queues.iterators import BY_HAND, JobIterator\n",
+        "from pegel.queues.iterators import BY_HAND, JobIterator\n",
     ),
     Facade(
         "addons/locks/sync/loss.py", "Loss", "addons.locks.ownership.Loss",
@@ -76,27 +76,27 @@ FACADES = (
         "addons/locks/sync/ownership.py", "Ownership", "addons.locks.ownership.Ownership",
         ("addons/locks/ownership.py",),
         "What the owner of a lock has,",
-        "from pegel.addons.locks.sync.loss import Loss\n",
+        "from pegel.sync.locks.loss import Loss\n",
     ),
     Facade(
         "addons/locks/sync/lock.py", "Lock", "addons.locks.lock.Lock",
         ("addons/locks/exclusive.py", "addons/locks/lock.py"),
         "A lock that at most one program or thread has at a time,",
-        "from pegel.addons.locks.sync.ownership import Ownership\n",
+        "from pegel.sync.locks.ownership import Ownership\n",
     ),
     Facade(
         "addons/locks/sync/election.py", "Election", "addons.locks.election.Election",
         ("addons/locks/exclusive.py", "addons/locks/election.py"),
         "An office that one of several candidates has at a time,",
-        "from collections.abc import Iterator\nfrom pegel.addons.locks.election import Leader\n"
-        "from pegel.addons.locks.sync.ownership import Ownership\n",
+        "from collections.abc import Iterator\nfrom pegel.locks.election import Leader\n"
+        "from pegel.sync.locks.ownership import Ownership\n",
     ),
     Facade(
         "addons/locks/sync/state.py", "State", "addons.locks.state.State",
         ("addons/locks/state.py",),
         "Small values that all programs of a cluster see,",
         "from collections.abc import Iterator\n"
-        "from pegel.addons.locks.sync.ownership import Ownership\n",
+        "from pegel.sync.locks.ownership import Ownership\n",
     ),
     Facade(
         "sync/client.py", "Client", "client.AsyncClient", ("client.py",), "A client of one cluster",
@@ -105,11 +105,11 @@ FACADES = (
         "from pegel.runtime.processes.sigterm import SIGTERM\n"
         "from pegel.sync.admin import Admin\n"
         "from pegel.sync.consumer import Consumer\n"
-        "from pegel.addons.locks.sync.election import Election\n"
-        "from pegel.addons.locks.sync.lock import Lock\n"
+        "from pegel.sync.locks.election import Election\n"
+        "from pegel.sync.locks.lock import Lock\n"
         "from pegel.sync.producer import Producer\n"
-        "from pegel.addons.queues.sync import Queue\n"
-        "from pegel.addons.locks.sync.state import State\n",
+        "from pegel.sync.queue import Queue\n"
+        "from pegel.sync.locks.state import State\n",
     ),
 )  # fmt: skip
 

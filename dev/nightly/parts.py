@@ -85,7 +85,7 @@ GROUPS = {
             "page-libraries",
             10,
             ("npm",),
-            restores=("tools/pegel_tools/addons/page/assets/vendor",),
+            restores=("addons/pegel_addons/page/site/assets/vendor",),
         ),
     ),
     "arm": (Part("arm", "arm", 60, ("aarch64-linux-gnu-gcc", "apt-get")),),

@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TARGET = ROOT / "tools/pegel_tools/addons/page/assets/vendor"
+TARGET = ROOT / "addons/pegel_addons/page/site/assets/vendor"
 
 
 @dataclass(frozen=True)

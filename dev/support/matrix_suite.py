@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-_MISTAKES = ROOT / "tests/client/testing/suite/mistakes"
+_MISTAKES = ROOT / "tests/addons/fixture/suite/mistakes"
 NAMES = sorted(m.name for m in pkgutil.iter_modules([str(_MISTAKES)]) if m.name != "shop")
 _SUITE = """
 import inspect
 import time
 import pytest
-from tests.client.testing.suite.mistakes import NAME as case
+from tests.addons.fixture.suite.mistakes import NAME as case
 
 
 @pytest.mark.kafka_faults(*case.FAULTS)

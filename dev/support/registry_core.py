@@ -8,14 +8,14 @@ from contextlib import contextmanager
 from typing import Any
 
 from dev.support.registry_client import RegistryClient
-from pegel_tools.addons.registry.core import decisions
-from pegel_tools.addons.registry.core.decisions import Policy, Proposal
-from pegel_tools.addons.registry.core.inquiry import examine
-from pegel_tools.addons.registry.core.model import Schema
-from pegel_tools.addons.registry.core.records import Record, decode
-from pegel_tools.addons.registry.core.state import State
-from pegel_tools.addons.registry.embedded import embedded_registry
-from pegel_tools.addons.registry.examiner import CachingParser
+from pegel_addons.registry.server.core import decisions
+from pegel_addons.registry.server.core.decisions import Policy, Proposal
+from pegel_addons.registry.server.core.inquiry import examine
+from pegel_addons.registry.server.core.model import Schema
+from pegel_addons.registry.server.core.records import Record, decode
+from pegel_addons.registry.server.core.state import State
+from pegel_addons.registry.server.embedded import embedded_registry
+from pegel_addons.registry.server.examiner import CachingParser
 
 _POLICY = Policy(level="NONE")
 

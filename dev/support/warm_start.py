@@ -38,7 +38,7 @@ _LATE = (
     "pegel_tools.health.wording.partitions",
     "pegel_tools.balance",
     "pegel_broker.config.server_properties",
-    "pegel_broker.local_cluster.startup_barrier",
+    "pegel_deploy.local_cluster.startup_barrier",
     "pegel_broker.node.first_start_settings",
     "pegel_broker.node.run",
     "uvloop",

@@ -14,7 +14,7 @@ from dev.support.node import NO_ID, produce, records, running_node
 from dev.support.waiting import until
 from pegel.security.acl.authorizer import Authorizer
 from pegel.security.acl.rules import Operation, Resource
-from pegel_broker.addons.locks import lock_owners
+from pegel_addons.locks.broker import lock_owners
 from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_broker.log.read.file_slice import FileSlice
 from pegel_broker.quota.clients import PRODUCER_BYTE_RATE, ClientQuotas, Windows

@@ -20,7 +20,7 @@ from pegel.protocol.messages.incremental_alter_configs import (
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
 )
-from pegel_broker.addons.queues.service import Queues
+from pegel_addons.queues.broker.service import Queues
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.log.stats import ApiStats

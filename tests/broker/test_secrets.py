@@ -23,10 +23,10 @@ from pegel.text.parsing import properties_file
 from pegel_broker.config.node_config import ListenerConfig, NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.handlers import registry
-from pegel_broker.local_cluster.layout import secrets_in
 from pegel_controller.metadata import decode_records, encode_snapshot
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.rpc import messages as m
+from pegel_deploy.local_cluster.layout import secrets_in
 
 PASSWORD, TOKEN, NODE_SECRET = "planted-password", "planted-token-01", "planted-node-secret"
 KEY_PASSWORD, PLUGIN = "planted-key-password", "planted-plugin-value"

@@ -46,7 +46,7 @@ from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.record_batch import encode_batch
 from pegel.protocol.schema import NULL_UUID, Message
 from pegel.types import TopicPartition
-from pegel_tools.addons.locks.waiting import lock_queues
+from pegel_addons.locks.cli.waiting import lock_queues
 
 OPTIONS = ClientOptions(request_timeout=2.0, connect_timeout=2.0, topic_grace=0.05, stall=0.05)
 

@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from pegel_broker.local_cluster.layout import BOTH, OBSERVER, Layout, NodeLayout
+from pegel_deploy.local_cluster.layout import BOTH, OBSERVER, Layout, NodeLayout
 from pegel_deploy.monitor import configuration, discovery, own_rules
 from pegel_deploy.monitor.processes import MonitorError
 

@@ -2,7 +2,7 @@
 
 import json
 
-from pegel_broker.local_cluster.layout import Layout, NodeLayout
+from pegel_deploy.local_cluster.layout import Layout, NodeLayout
 from pegel_deploy.monitor import configuration
 from pegel_deploy.monitor.discovery import Brokers, Discovery, RegisteredBrokers, in_directory
 

@@ -29,7 +29,7 @@ from dev.support.prometheus import ALERTMANAGER_FILE, RULES, tool
 from dev.support.waiting import wait_until
 from grafana.programs import ROOT
 from pegel.runtime.networks.free_ports import Ports
-from pegel_broker.local_cluster.layout import PASSWORD_FILE, Layout, NodeLayout
+from pegel_deploy.local_cluster.layout import PASSWORD_FILE, Layout, NodeLayout
 from pegel_deploy.monitor import command, configuration, grafana_settings, programs, stack
 from pegel_deploy.monitor.logins import PageLogin
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch

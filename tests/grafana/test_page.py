@@ -24,7 +24,7 @@ from dev.support.waiting import wait_until
 from grafana.document import document, fixed, growing
 from pegel.metrics.http import MAX_API_REQUESTS, MAX_CONNECTIONS
 from pegel.testing import LocalCluster
-from pegel_broker.addons.locks.metrics import last_backup
+from pegel_addons.locks.broker.metrics import last_backup
 from pegel_broker.monitoring.metrics import declared as d
 
 pytestmark = pytest.mark.process

@@ -16,7 +16,7 @@ BOTH_CLOCKS = {
     # Measures one turn of the loop, during which uvloop's clock stands still. It is no deadline.
     "client/pegel/producer/sender.py",
     # Its loop's clock is `real_time.monotonic`.
-    "client/pegel/testing/suite/proxy/connection.py",
+    "addons/pegel_addons/fixture/suite/proxy/connection.py",
 }
 
 

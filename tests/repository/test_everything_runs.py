@@ -110,7 +110,7 @@ def test_no_setting_hides_a_test_from_the_tiers():
 
 def test_pytest_collects_each_file_with_tests(pytestconfig):
     ignored = pytestconfig.getini("norecursedirs")
-    samples = ROOT / "tests/client/testing/suite"  # Other tests run these as a user's tests.
+    samples = ROOT / "tests/addons/fixture/suite"  # Other tests run these as a user's tests.
     for file in (ROOT / "tests").rglob("*.py"):
         if samples in file.parent.parents:
             continue

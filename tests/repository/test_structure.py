@@ -49,7 +49,7 @@ EXCEPTIONS = {("client/pegel/__main__.py", "pegel_tools")}
 # An add-on is a folder `addons/NAME` in each package that it touches. The pytest fixture `kafka`
 # counts as one, because it follows queues and locks too; only its documented paths keep it out of
 # `addons`. The rest of `pegel.testing`, which starts local clusters, belongs to the core.
-FIXTURE = ("pegel.pytest_plugin", "pegel.testing.suite")
+FIXTURE = ("pegel.pytest_plugin", "pegel_addons.fixture.suite")
 # Only these files and folders put the core and add-ons together. Add-ons may import each other,
 # and `pegel_bench` uses everything, as any program may.
 ASSEMBLY = (
@@ -62,7 +62,7 @@ ASSEMBLY = (
     "tools/pegel_tools/cli/groups/command.py",
     "tools/pegel_tools/cli/topics/command.py",
     "tools/pegel_tools/health/collecting/addon_checks.py",
-    "broker/pegel_broker/local_cluster/",
+    "deploy/pegel_deploy/local_cluster/",
     "broker/pegel_broker/node/",
 )
 DEPENDENCIES = {
@@ -97,9 +97,9 @@ PURE_FOLDERS = [
     "controller/pegel_controller/metadata",
     "controller/pegel_controller/control",
     "broker/pegel_broker/coordinator/group",
-    "broker/pegel_broker/addons/queues/state",
+    "addons/pegel_addons/queues/broker/state",
     "client/pegel/text/parsing",
-    "tools/pegel_tools/addons/registry/core",
+    "addons/pegel_addons/registry/server/core",
     "client/pegel/protocol/record_batch",
     "client/pegel/protocol/messages",
 ]
@@ -122,20 +122,20 @@ SEAM_FILES = {
 }
 OUTERMOST = (
     "bench/",
-    "broker/pegel_broker/addons/page/faults/",
-    "broker/pegel_broker/addons/registry/",
-    "broker/pegel_broker/local_cluster/",
+    "addons/pegel_addons/page/local/",
+    "addons/pegel_addons/registry/local/",
+    "deploy/pegel_deploy/local_cluster/",
     "broker/pegel_broker/node/isolation.py",
     "broker/pegel_broker/node/server_command.py",
     "broker/pegel_broker/node/service_manager.py",  # systemd's socket
-    "client/pegel/addons/queues/calls/child.py",
-    "client/pegel/addons/queues/calls/child_process.py",
-    "tools/pegel_tools/addons/backups/command.py",
-    "tools/pegel_tools/addons/fixture/command.py",
-    "tools/pegel_tools/addons/locks/locked_command.py",
-    "tools/pegel_tools/addons/locks/locks_command.py",
-    "tools/pegel_tools/addons/registry/formats/protoc.py",
-    "tools/pegel_tools/addons/schemas/produce.py",
+    "client/pegel/queues/calls/child.py",
+    "client/pegel/queues/calls/child_process.py",
+    "addons/pegel_addons/backups/cli/command.py",
+    "addons/pegel_addons/fixture/cli/command.py",
+    "addons/pegel_addons/locks/cli/locked_command.py",
+    "addons/pegel_addons/locks/cli/locks_command.py",
+    "addons/pegel_addons/registry/server/formats/protoc.py",
+    "addons/pegel_addons/registry/cli/produce.py",
     "tools/pegel_tools/cli/",
     "client/pegel/runtime/networks/free_ports.py",
     "client/pegel/runtime/processes/portable_process.py",

@@ -17,19 +17,19 @@ from random import Random
 from typing import Any, NamedTuple
 
 import pegel
-from pegel.addons.queues.job import Job, Outcome
-from pegel.addons.queues.offsets import share_positions
 from pegel.admin.types import ConfigResourceType
 from pegel.errors import PegelError
 from pegel.protocol.messages.share_fetch import ShareFetchRequest
 from pegel.protocol.record_batch import Record
 from pegel.protocol.schema import Message
+from pegel.queues.job import Job, Outcome
+from pegel.queues.offsets import share_positions
 from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.testing.delivery import Place
-from pegel.testing.suite.messages.events import Acquire, Event, Exchange, Log, Settle
-from pegel.testing.suite.messages.shares import told
-from pegel.testing.suite.verdicts.jobs import Jobs
 from pegel.types import TopicPartition
+from pegel_addons.fixture.suite.messages.events import Acquire, Event, Exchange, Log, Settle
+from pegel_addons.fixture.suite.messages.shares import told
+from pegel_addons.fixture.suite.verdicts.jobs import Jobs
 
 WORKERS = 3
 PREFETCH = 50

@@ -15,7 +15,7 @@ from uuid import UUID
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime import World
-from pegel_broker.coordinator.commit_gate import CommitGate
+from pegel_addons.backups.broker.commit_gate import CommitGate
 from pegel_broker.coordinator.group.addon_groups import AddOnGroups, ShardState
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.topics import TopicIndex

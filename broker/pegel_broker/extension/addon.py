@@ -14,7 +14,6 @@ from pegel.metrics.site import Site
 from pegel.runtime import World
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.coordinator.manager import GroupKind
-from pegel_broker.extension.cluster_page import ClusterContext, ClusterPage
 from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.services import BrokerService
 from pegel_broker.log.append_check import AppendCheck
@@ -24,6 +23,7 @@ from pegel_broker.monitoring.metrics.group_positions import GroupProgress
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.security.tls import NodeNetworks
 from pegel_controller.node.extension import ControllerExtension
+from pegel_deploy.local_cluster.cluster_page import ClusterContext, ClusterPage
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from pegel_broker.addons.backups.addon import BACKUPS
-from pegel_broker.addons.locks.addon import LOCKS
-from pegel_broker.addons.page.addon import PAGE
-from pegel_broker.addons.queues.addon import QUEUES
+from pegel_addons.backups.broker.addon import BACKUPS
+from pegel_addons.locks.broker.addon import LOCKS
+from pegel_addons.page.broker.addon import PAGE
+from pegel_addons.queues.broker.addon import QUEUES
 from pegel_broker.extension.addon import AddOn
 
 ADDONS: list[AddOn] = [QUEUES, LOCKS, BACKUPS, PAGE]

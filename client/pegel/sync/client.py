@@ -9,12 +9,6 @@ from dataclasses import replace
 from datetime import datetime
 from types import TracebackType
 
-from pegel.addons.locks.sync.election import Election
-from pegel.addons.locks.sync.lock import Lock
-from pegel.addons.locks.sync.state import State
-from pegel.addons.queues.job import Job
-from pegel.addons.queues.sync import Queue
-from pegel.addons.queues.worker import StopEvent
 from pegel.arguments.checks import check_number
 from pegel.arguments.integers import as_int
 from pegel.arguments.other_clients import names_our_arguments
@@ -34,14 +28,20 @@ from pegel.consumer.group.hooks import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer
+from pegel.queues.job import Job
+from pegel.queues.worker import StopEvent
 from pegel.runtime.processes.sigterm import SIGTERM
 from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls
 from pegel.sync.admin import Admin
 from pegel.sync.consumer import Consumer
 from pegel.sync.iterables import collected
+from pegel.sync.locks.election import Election
+from pegel.sync.locks.lock import Lock
+from pegel.sync.locks.state import State
 from pegel.sync.portal import Portal
 from pegel.sync.producer import Producer
+from pegel.sync.queue import Queue
 from pegel.types import (
     GivenHeaders,
     K,

@@ -71,7 +71,7 @@ class ProxiedCluster(LocalCluster):
         advertised = {i: next(ports) for i in ids}
         if self._tls:
             certify = module_command(
-                "pegel_broker.local_cluster.certificate_authority", str(self.data_dir)
+                "pegel_deploy.local_cluster.certificate_authority", str(self.data_dir)
             )
             done = subprocess.run(
                 [*certify, *map(str, ids)], stderr=subprocess.PIPE, text=True, check=False

@@ -29,7 +29,7 @@ from pegel.runtime.networks.free_ports import Ports
 from pegel.runtime.networks.network import RealNetwork
 from pegel.runtime.tls.encryption import speaks_tls
 from pegel.text.parsing.addresses import parse_address, write_address
-from pegel_broker.local_cluster import layout
+from pegel_deploy.local_cluster import layout
 from pegel_deploy.monitor import (
     built_in_rules,
     configuration,

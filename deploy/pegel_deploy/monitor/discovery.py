@@ -12,8 +12,8 @@ import click
 
 from pegel.runtime.networks.free_ports import HOST
 from pegel.text.parsing.addresses import parse_address, write_address
-from pegel_broker.local_cluster import layout
 from pegel_broker.membership.local_nodes import joined_controllers, removed_brokers
+from pegel_deploy.local_cluster import layout
 from pegel_deploy.monitor import configuration
 from pegel_deploy.monitor.processes import fetch
 

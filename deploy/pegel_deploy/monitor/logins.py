@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from pegel_broker.local_cluster import layout
+from pegel_deploy.local_cluster import layout
 from pegel_deploy.monitor.processes import MonitorError, status_of
 from pegel_tools.cli.shared.command_config import chosen_properties
 from pegel_tools.cli.shared.login import read_password

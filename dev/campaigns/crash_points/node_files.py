@@ -15,11 +15,11 @@ import click
 from dev.campaigns.crash_points.tally import POINTS, Tally, require
 from dev.support.memory_disk import MemoryDisk
 from pegel.runtime.networks.free_ports import Ports
-from pegel_broker.local_cluster.layout import FILE as LAYOUT
-from pegel_broker.local_cluster.layout import load, plan
 from pegel_broker.membership.known_controllers import FILE as CONTROLLERS
 from pegel_broker.membership.known_controllers import read_controllers, write_controllers
 from pegel_broker.node.last_run import BOOT_ID_FILE, Run, read_last_run
+from pegel_deploy.local_cluster.layout import FILE as LAYOUT
+from pegel_deploy.local_cluster.layout import load, plan
 
 DIRECTORY = "/node"
 _RUN = Run("0b7f6f3e-5a1c-4c6e-9d64-3a1f0c2b8e11", "2147483712", "5f")

@@ -18,15 +18,6 @@ from uuid import UUID
 
 from dev.campaigns.crash_points.tally import POINTS, Tally, require
 from pegel.runtime.disks.disk import RealDisk
-from pegel_broker.local_cluster.layout import (
-    ADMIN,
-    PASSWORD_FILE,
-    USERS_FILE,
-    Layout,
-    NodeLayout,
-    require_login,
-)
-from pegel_broker.local_cluster.layout import FILE as LAYOUT
 from pegel_broker.membership.known_controllers import FILE as CONTROLLERS
 from pegel_broker.membership.known_controllers import write_controllers
 from pegel_broker.membership.past_incarnations import FILE as INCARNATIONS
@@ -34,6 +25,15 @@ from pegel_broker.membership.past_incarnations import on_registered
 from pegel_broker.membership.removed_brokers_file import FILE as DEPARTURES
 from pegel_broker.membership.removed_brokers_file import BrokerStatus, write_departures
 from pegel_broker.node.last_run import BOOT_ID_FILE
+from pegel_deploy.local_cluster.layout import (
+    ADMIN,
+    PASSWORD_FILE,
+    USERS_FILE,
+    Layout,
+    NodeLayout,
+    require_login,
+)
+from pegel_deploy.local_cluster.layout import FILE as LAYOUT
 
 
 class Power:

@@ -36,7 +36,7 @@ from pegel.protocol.shared_state import (
     queue_key,
     queue_prefix,
 )
-from pegel_controller.addons.locks.shared_state import state_of
+from pegel_addons.locks.controller.shared_state import state_of
 
 # Seeds with this remainder by eight have such programs.
 REMAINDER = 3

@@ -13,11 +13,11 @@ from typing import Any
 import pytest
 
 import pegel
-from pegel.addons.queues.job import Outcome
 from pegel.errors import ConnectionFailedError, RequestTimeoutError
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
+from pegel.queues.job import Outcome
 from pegel_bench.chaos import share_group
 from pegel_bench.load.workers import LIMIT, GroupPosition, Workers
 

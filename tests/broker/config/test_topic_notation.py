@@ -9,9 +9,9 @@ import pytest
 from click.testing import CliRunner
 
 from pegel_broker.config.topic_notation import NotationError, parse_topics
-from pegel_broker.local_cluster.up import up
 from pegel_broker.node.server_command import read_config, server
 from pegel_controller.rpc.messages import CreatableTopic
+from pegel_deploy.local_cluster.up import up
 
 COMPACT = (("cleanup.policy", "compact"),)
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from pegel_broker.addons.queues.group.options import ShareGroupOptions
-from pegel_broker.addons.queues.leader.options import EARLIEST, LATEST, ShareOptions
-from pegel_broker.addons.queues.leader.partition import ShareLimits
-from pegel_broker.addons.queues.service import share_group_options
+from pegel_addons.queues.broker.group.options import ShareGroupOptions
+from pegel_addons.queues.broker.leader.options import EARLIEST, LATEST, ShareOptions
+from pegel_addons.queues.broker.leader.partition import ShareLimits
+from pegel_addons.queues.broker.service import share_group_options
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
 from pegel_broker.coordinator.group_settings import GroupSettings
 from pegel_broker.coordinator.manager import internal_topic

@@ -15,9 +15,9 @@ from pegel.protocol.messages.describe_group_activity import (
     MemberActivity,
 )
 from pegel_broker.coordinator.group.offsets import CommittedOffset, OffsetTable
+from tests.addons.queues.broker import share_group_requests as share
 from tests.broker.handlers import classic_group_requests as classic
 from tests.broker.handlers import consumer_group_requests as modern
-from tests.broker.handlers import share_group_requests as share
 
 
 async def ask(client: RawClient, group: str, *topics: str) -> DescribeGroupActivityResponse:

@@ -7,7 +7,7 @@ from dev.support.node import running_node
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import REQUESTS, RESPONSES
-from tests.broker.handlers.share_group_requests import coordinator
+from tests.addons.queues.broker.share_group_requests import coordinator
 from tests.broker.handlers.structs import build, column, each
 
 STORED = {"committed_offset": 5, "committed_leader_epoch": 3, "committed_metadata": "note"}

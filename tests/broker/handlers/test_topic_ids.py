@@ -17,7 +17,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.schema import Struct
 from pegel.security.acl.rules import Operation, Resource, Right
-from pegel_broker.addons.queues.service import Queues
+from pegel_addons.queues.broker.service import Queues
 from pegel_broker.handlers.authorization import gate
 from pegel_broker.handlers.request import Request
 from tests.broker.handlers.rights import RIGHTS, allow, connected, errors_in

@@ -11,16 +11,16 @@ from click.testing import CliRunner
 from pegel.runtime.disks.disk import RealDisk
 from pegel.text.parsing import properties_file
 from pegel_broker.config.server_properties import node_config
-from pegel_broker.local_cluster.layout import (
+from pegel_broker.membership.known_controllers import write_controllers
+from pegel_broker.membership.local_nodes import as_still_known
+from pegel_broker.membership.removed_brokers_file import BrokerStatus, write_departures
+from pegel_broker.node.server_command import server
+from pegel_deploy.local_cluster.layout import (
     BOTH,
     OBSERVER,
     Layout,
     NodeLayout,
 )
-from pegel_broker.membership.known_controllers import write_controllers
-from pegel_broker.membership.local_nodes import as_still_known
-from pegel_broker.membership.removed_brokers_file import BrokerStatus, write_departures
-from pegel_broker.node.server_command import server
 
 
 def test_a_removed_broker_only_votes_or_is_not_started(

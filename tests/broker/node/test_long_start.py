@@ -13,10 +13,10 @@ import pytest
 
 from dev.support.logs import NOW, PATH, TOPIC_ID, Harness, batch, drain, settle
 from pegel.testing import ClusterError, cluster
-from pegel_broker.local_cluster import supervisor
 from pegel_broker.log import LogManager
 from pegel_broker.node import run
 from pegel_broker.node.service_manager import ServiceManager
+from pegel_deploy.local_cluster import supervisor
 
 
 async def test_the_logs_say_how_far_they_are_loaded():

@@ -10,11 +10,11 @@ from typing import Any
 
 from dev.support.leftovers import assert_no_task_is_left
 from pegel import AsyncClient, Client, ClientOptions
-from pegel.addons.queues.queue import Queue
 from pegel.consumer.consumer import Consumer
 from pegel.producer.batch import Delivery, ManyDelivery
 from pegel.producer.producer import Producer
 from pegel.producer.transaction import Transaction
+from pegel.queues.queue import Queue
 from pegel.security.credentials import Credentials
 
 OPTIONS = ClientOptions(request_timeout=20.0)

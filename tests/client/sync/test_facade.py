@@ -17,20 +17,20 @@ from dev.generate.facade import (
     generate,
     without_asyncio,
 )
-from pegel.addons.locks.election import Election as AsyncElection
-from pegel.addons.locks.lock import Lock as AsyncLock
-from pegel.addons.locks.state import State as AsyncState
-from pegel.addons.locks.sync.election import Election
-from pegel.addons.locks.sync.lock import Lock
-from pegel.addons.locks.sync.state import State
 from pegel.admin.admin import Admin as AsyncAdmin
 from pegel.client import AsyncClient
 from pegel.consumer.consumer import Consumer as AsyncConsumer
 from pegel.errors import ClosedError, TopicNotFoundError
+from pegel.locks.election import Election as AsyncElection
+from pegel.locks.lock import Lock as AsyncLock
+from pegel.locks.state import State as AsyncState
 from pegel.producer.producer import Producer as AsyncProducer
 from pegel.sync.admin import Admin
 from pegel.sync.client import Client
 from pegel.sync.consumer import Consumer
+from pegel.sync.locks.election import Election
+from pegel.sync.locks.lock import Lock
+from pegel.sync.locks.state import State
 from pegel.sync.portal import Portal
 from pegel.sync.producer import Producer
 from pegel.types import TopicPartition

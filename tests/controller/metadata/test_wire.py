@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from pegel_controller.addons.locks.records import StateChangedRecord
+from pegel_addons.locks.controller.records import StateChangedRecord
 
 
 @pytest.mark.parametrize("value", [b"v", None])

@@ -11,8 +11,8 @@ from pathlib import Path
 from dev.support.node import free_port
 from dev.support.waiting import until
 from dev.support.world import real_world
-from pegel_controller.addons.locks.extension import LOCKS_EXTENSION
-from pegel_controller.addons.locks.records import RECORD_TYPES
+from pegel_addons.locks.controller.extension import LOCKS_EXTENSION
+from pegel_addons.locks.controller.records import RECORD_TYPES
 from pegel_controller.metadata import MetadataImage, decode_records
 from pegel_controller.node.node import ControllerNode
 from pegel_controller.raft.options import RaftOptions

@@ -11,9 +11,9 @@ from unittest.mock import AsyncMock, MagicMock, Mock
 import pytest
 
 import pegel
+from dev.campaigns.addons.locks import __main__ as shared_state
 from dev.campaigns.exactly_once.expected import copied, counted, joined
 from dev.campaigns.runner import Fault, conduct, disturb, until
-from dev.campaigns.shared_state import __main__ as shared_state
 from dev.support import background
 from dev.support.background import in_background
 from dev.support.linearizability import NEVER, Operation

@@ -14,7 +14,7 @@ from dev.support.node import RawClient
 from dev.support.processes import WAIT
 from pegel.testing import LocalCluster
 from pegel.text.parsing.addresses import parse_address
-from tests.broker.addons.locks.state_requests import enter, leave
+from tests.addons.locks.broker.state_requests import enter, leave
 from tests.system.interop.java_tools import tool
 
 pytestmark = [pytest.mark.interop, pytest.mark.process, pytest.mark.ci]

@@ -19,7 +19,7 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 import pegel
-from dev.campaigns.registry.copies import running_copies
+from dev.campaigns.addons.registry.failover.copies import running_copies
 from dev.support.processes import PATIENT, WAIT
 from dev.support.registry_client import RegistryClient
 from pegel.testing import LocalCluster
@@ -142,7 +142,7 @@ def exchange(url: str, kind: str, clients: Sequence[Client], only_itself: Client
 
 @pytest.fixture(autouse=True)
 def _patient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("pegel.addons.schemas.registry.TIMEOUT", WAIT)
+    monkeypatch.setattr("pegel.schemas.registry.TIMEOUT", WAIT)
 
 
 @pytest.mark.parametrize("kind", TYPES)

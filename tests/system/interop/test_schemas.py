@@ -13,7 +13,7 @@ from confluent_kafka import Producer
 import pegel
 from dev.support.schema_registry import schema_registry
 from pegel.testing import LocalCluster
-from tests.client.addons.schemas.written import (
+from tests.client.schemas.written import (
     ADDRESS,
     Headers,
     avro,

@@ -15,7 +15,7 @@ import pytest
 pytestmark = [pytest.mark.process, pytest.mark.nightly, pytest.mark.timeout(1200)]
 
 EXAMPLES = Path(__file__).resolve().parents[3] / "docs" / "examples"
-COMMAND = "from pegel_tools.addons.fixture.command import testing; testing()"
+COMMAND = "from pegel_addons.fixture.cli.command import testing; testing()"
 RUNS = {
     "node": (["npm", "install", "--silent"], ["node", "--test"]),
     "go": (["go", "mod", "tidy"], ["go", "test", "./..."]),

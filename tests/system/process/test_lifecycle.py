@@ -679,7 +679,7 @@ def test_a_start_waits_for_a_majority_and_then_continues(tmp_path: Path) -> None
 _STUBBORN = """
 import os, signal, sys, time
 from pathlib import Path
-from pegel_broker.local_cluster import supervisor
+from pegel_deploy.local_cluster import supervisor
 
 supervisor.SAME_SIGNAL = 0.0
 cluster = supervisor.Supervisor(Path(sys.argv[1]), None, None, "info", "text")

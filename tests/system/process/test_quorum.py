@@ -18,7 +18,7 @@ from dev.support.load import Load, ThreadedLoad
 from dev.support.processes import WAIT, create, view
 from pegel.runtime.networks.free_ports import Ports
 from pegel.testing import LocalCluster
-from pegel_broker.local_cluster.layout import BOTH, load
+from pegel_deploy.local_cluster.layout import BOTH, load
 from tests.system.process.command import cluster_command
 from tests.tools.cli import harness
 

@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from pegel.testing import LocalCluster
-from pegel_broker.local_cluster.recover_quorum import recover
+from pegel_deploy.local_cluster.recover_quorum import recover
 
 pytestmark = [pytest.mark.process, pytest.mark.ci]
 

@@ -7,7 +7,7 @@ import pytest
 
 from dev.simulation.cluster.story import story
 from pegel.protocol.messages.produce import ProduceRequest
-from pegel_broker.addons.queues.leader import batch_cache
+from pegel_addons.queues.broker.leader import batch_cache
 from pegel_broker.handlers.request import Request
 
 

@@ -27,7 +27,7 @@ from pegel import AsyncClient
 from pegel.admin.admin import Admin
 from pegel.config import ClientOptions
 from pegel.errors import PegelError, RequestTimeoutError
-from pegel_tools.addons.page.live import Live
+from pegel_addons.page.site.live import Live
 from pegel_tools.health.collecting.examination import examine
 from pegel_tools.health.judging.checks import groups as checks
 from pegel_tools.health.judging.checks.groups import REBALANCE_SECONDS

@@ -11,9 +11,9 @@ import pytest
 import pegel
 from dev.simulation.cluster.cluster import Shape
 from dev.simulation.cluster.story import Story, story
+from pegel_addons.page.site.live import Live
 from pegel_broker.monitoring.http.views import node_view, readiness
 from pegel_broker.node.run import service_status
-from pegel_tools.addons.page.live import Live
 
 
 def _is_in_sync(told: Story, node_id: int) -> bool:

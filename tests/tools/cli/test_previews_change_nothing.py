@@ -17,13 +17,13 @@ from dev.simulation.cluster.story import story
 from pegel import AsyncClient
 from pegel.runtime.disks.disk import RealDisk
 from pegel.runtime.networks.network import RealNetwork
+from pegel_addons.locks.cli.waiting import lock_queues
 from pegel_controller.raft.log_view import Entry, EntryKind
 from pegel_controller.raft.voters import Membership
 from pegel_controller.raft.wal import WriteAheadLog
-from pegel_tools.addons.locks.waiting import lock_queues
+from pegel_deploy.local_cluster.directory_lock import NODE_LOCK
 from pegel_tools.cli.main import pegel
 from pegel_tools.cli.shared import value_types
-from pegel_tools.cli.shared.directory_lock import NODE_LOCK
 from tests.tools.cli.commands import COMMANDS
 
 PREVIEW_FLAGS = {"--dry-run", "--execute", "--yes"}

@@ -11,11 +11,11 @@ import pytest
 
 import pegel
 from dev.support.node import running_node
-from pegel.addons.queues import admin
-from pegel.addons.queues.admin import ShareGroups
-from pegel.addons.queues.offsets import all_share_positions
 from pegel.admin.group_kinds import GroupPosition
 from pegel.cluster.cluster import Cluster
+from pegel.queues import admin
+from pegel.queues.admin import ShareGroups
+from pegel.queues.offsets import all_share_positions
 from pegel_tools.exporter.collect import ClusterWatch
 from pegel_tools.exporter.readings import readings
 

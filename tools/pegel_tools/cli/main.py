@@ -30,7 +30,7 @@ BUILT_IN = {
     "certificates": "pegel_tools.cli.access.certificates",
     "explain": "pegel_tools.cli.monitoring.explain",
     "exporter": "pegel_tools.cli.monitoring.exporter",
-    "down": "pegel_tools.cli.cluster.down",
+    "down": "pegel_deploy.local_cluster.down",
 }
 # Listed in this order; other installed commands follow by name.
 _ORDER = (

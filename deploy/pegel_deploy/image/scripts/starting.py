@@ -9,12 +9,12 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from pegel_broker.local_cluster.layout import new_cluster_id
 from pegel_deploy.files import read
 from pegel_deploy.image import storage, volumes
 from pegel_deploy.image.conventions import MOUNTED_FILE, voters_of
 from pegel_deploy.image.environment import Prepared, prepare, variable_name
 from pegel_deploy.image.scripts.connecting import Say, ScriptError, key_and_value
+from pegel_deploy.local_cluster.layout import new_cluster_id
 
 _SCRAM = re.compile(r"SCRAM-SHA-(?:256|512)=\[(.*)\]", re.DOTALL)
 _CONTROLLER = re.compile(r"\d+@.+:\d+:[\w-]+")

@@ -23,8 +23,8 @@ from pegel.protocol.messages.sync_group import (
 )
 from pegel.protocol.messages.txn_offset_commit import TxnOffsetCommitRequest
 from pegel.protocol.schema import NULL_UUID
-from pegel_broker.addons.queues.group.groups import ShareGroupMembers
-from pegel_broker.addons.queues.group.options import ShareGroupOptions
+from pegel_addons.queues.broker.group.groups import ShareGroupMembers
+from pegel_addons.queues.broker.group.options import ShareGroupOptions
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions
 from pegel_broker.coordinator.group.counters import GroupCounters

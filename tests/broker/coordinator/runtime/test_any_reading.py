@@ -20,14 +20,14 @@ from pegel.consumer.members.group_protocol import (
 )
 from pegel.protocol.messages.share_group_heartbeat import ShareGroupHeartbeatRequest
 from pegel.types import TopicPartition
-from pegel_broker.addons.queues.group.groups import ShareGroupMembers
-from pegel_broker.addons.queues.state import shard as share_state
-from pegel_broker.addons.queues.state.records import (
+from pegel_addons.queues.broker.group.groups import ShareGroupMembers
+from pegel_addons.queues.broker.state import shard as share_state
+from pegel_addons.queues.broker.state.records import (
     SharePartitionKey,
     ShareUpdateValue,
     encoded_batches,
 )
-from pegel_broker.addons.queues.state.runs import DeliveryState, StateBatch
+from pegel_addons.queues.broker.state.runs import DeliveryState, StateBatch
 from pegel_broker.coordinator.group.caller import Caller
 from pegel_broker.coordinator.group.classic.group import ClassicGroup
 from pegel_broker.coordinator.group.consumer.options import ConsumerOptions

@@ -9,10 +9,10 @@ from click.testing import CliRunner
 
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from grafana.document import document
-from pegel_broker.local_cluster import layout
 from pegel_broker.monitoring.metrics import declared as d
 from pegel_broker.node.server_command import server
-from tests.broker.local_cluster.fake_ports import Anywhere
+from pegel_deploy.local_cluster import layout
+from tests.deploy.local_cluster.fake_ports import Anywhere
 
 ROOT = Path(__file__).resolve().parents[4]
 

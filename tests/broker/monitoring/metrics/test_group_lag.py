@@ -16,11 +16,11 @@ from dev.support.replicas import TOPIC, TOPIC_ID, WALL_MS, LoopClock, Member, Re
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch import encode_batch
-from pegel_broker.addons.queues.group.group import ShareGroup
-from pegel_broker.addons.queues.leader.options import EARLIEST, LATEST, ShareOptions
-from pegel_broker.addons.queues.leader.persister import Persister, StateSummary
-from pegel_broker.addons.queues.metrics import ShareGroupProgress
-from pegel_broker.addons.queues.state.records import SharePartitionKey
+from pegel_addons.queues.broker.group.group import ShareGroup
+from pegel_addons.queues.broker.leader.options import EARLIEST, LATEST, ShareOptions
+from pegel_addons.queues.broker.leader.persister import Persister, StateSummary
+from pegel_addons.queues.broker.metrics import ShareGroupProgress
+from pegel_addons.queues.broker.state.records import SharePartitionKey
 from pegel_broker.coordinator.group.offsets import CommittedOffset, OffsetTable
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.monitoring.metrics import group_lag

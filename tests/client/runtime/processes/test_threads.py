@@ -13,9 +13,9 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from dev.support.waiting import until, wait_until
-from pegel.addons.queues.calls.threads import Threads
 from pegel.cluster.keep_alive import HeartbeatThread
 from pegel.producer import unclosed
+from pegel.queues.calls.threads import Threads
 from pegel.runtime.disks import sync_threads
 from pegel.runtime.disks.disk import RealDisk, ThreadDiskQueue
 from pegel.runtime.networks.name_lookup import look_up

@@ -10,7 +10,7 @@ import click
 
 from pegel.monitoring.lag import total_lag
 from pegel.text.plurals import counted
-from pegel_tools.addons.queues.group_tables import ShareGroupView
+from pegel_addons.queues.cli.group_tables import ShareGroupView
 from pegel_tools.cli.groups import offset_reset
 from pegel_tools.cli.groups.dead_members import despite_dead_members
 from pegel_tools.cli.groups.delete_offsets import delete_offsets

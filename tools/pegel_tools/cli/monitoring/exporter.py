@@ -176,7 +176,7 @@ def exporter(
     authenticator, contexts = _guard(web_users, web_certificate, web_ca, own_login)
 
     async def work() -> None:
-        from pegel.addons.queues.admin import ShareGroups
+        from pegel.queues.admin import ShareGroups
         from pegel.runtime.clock import RealClock
         from pegel.runtime.disks.disk import ThreadDiskQueue
         from pegel.runtime.networks.network import RealNetwork

@@ -17,7 +17,7 @@ import click
 
 from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.text.plurals import counted
-from pegel_tools.addons.schemas.decoding import add_decoder_option
+from pegel_addons.registry.cli.decoding import add_decoder_option
 from pegel_tools.cli.records.consume_limits import Limits, written_ends
 from pegel_tools.cli.records.csv_output import csv_heading
 from pegel_tools.cli.records.garbage import collect_less_often

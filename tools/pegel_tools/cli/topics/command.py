@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Unpack
 import click
 
 from pegel.text.plurals import counted
-from pegel_tools.addons.queues.dead_letters.command import dead_letters
+from pegel_addons.queues.cli.dead_letters.command import dead_letters
 from pegel_tools.cli.cluster.balance import (
     change_replication,
     concurrent_option,

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from pegel_tools.addons.backups.health import find_unfinished_restores
-from pegel_tools.addons.queues.health import ShareGroupDiagnosis, ShareVersionCheck
+from pegel_addons.backups.cli.health import find_unfinished_restores
+from pegel_addons.queues.cli.health import ShareGroupDiagnosis, ShareVersionCheck
 from pegel_tools.health.collecting.extensions import FeatureCheck, GroupDiagnosis, TopicCheck
 
 TOPIC_CHECKS: list[TopicCheck] = [find_unfinished_restores]

@@ -1,0 +1,178 @@
+"""Finds in a store what is to be restored. Calls block."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator
+from contextlib import suppress
+from itertools import chain
+from typing import NamedTuple
+
+from pegel_addons.backups.cli.batches import Cut, cut_at
+from pegel_addons.backups.cli.between import Commit, commits_in, whole_commits
+from pegel_addons.backups.cli.choice import (
+    Choice,
+    ChosenPartition,
+    ChosenTopic,
+    Coverage,
+    Part,
+    Pieces,
+    choose,
+)
+from pegel_addons.backups.cli.contents import data_files, moments
+from pegel_addons.backups.cli.format import BackupError, Moment, TopicBackup, time_text
+from pegel_addons.backups.cli.inventory import Inventory
+from pegel_addons.backups.cli.small_pieces import SmallPieces
+from pegel_addons.backups.cli.stored import StoredPartition, batches_of
+from pegel_addons.backups.cli.stores import Store
+
+_Key = tuple[str, int]  # topic and partition
+
+
+class StoredTopic(NamedTuple):
+    """A topic as it was at the chosen time; ``partitions`` from 0 on."""
+
+    topic: TopicBackup
+    partitions: list[StoredPartition]
+
+
+def find_topics(
+    store: Store, until_ms: int | None, only: Collection[str]
+) -> tuple[Moment, list[StoredTopic]]:
+    """The moment with everything but the records, and the topics that existed at the chosen time.
+
+    Raises:
+        BackupError: the backup is damaged, or lacks what is wanted.
+    """
+    choice = choose(moments(store), until_ms)
+    if until_ms is None and not only:
+        _require_records(store, choice.moment)
+    files, inventory = data_files(store), Inventory(store)
+    wanted = _wanted(choice, only)
+    sound = filter(inventory.is_sound, files)
+    if _is_time_of(choice.moment, until_ms) and not _has_all(Coverage(sound), wanted):
+        # The next backup could add less than a second, so its damage must not block this one.
+        wanted = _wanted(choose([choice.moment], until_ms), only)
+    # Of two files with the same piece, the first is used. A damaged file may still have good ones.
+    files.sort(key=lambda one: (not inventory.is_sound(one), not inventory.has_full_size(one)))
+    stored = _partitions(store, Pieces(files), wanted, choice, until_ms)
+    found = []
+    for chosen in wanted:
+        partitions = [stored[chosen.topic.name, n] for n in range(len(chosen.partitions))]
+        if not chosen.is_new or any(one.end > one.start for one in partitions):
+            found.append(StoredTopic(chosen.topic, partitions))
+    if missing := set(only) - {stored.topic.name for stored in found}:
+        raise _not_there(store, min(missing))
+    return choice.moment, found
+
+
+def _wanted(choice: Choice, only: Collection[str]) -> list[ChosenTopic]:
+    return [chosen for chosen in choice.topics if not only or chosen.topic.name in only]
+
+
+def _is_time_of(moment: Moment, until_ms: int | None) -> bool:
+    """Whether a time names this moment; `pegel backup list` rounds up to a whole second."""
+    return until_ms is not None and 0 <= until_ms - moment.taken_ms <= -moment.taken_ms % 1000
+
+
+def _has_all(coverage: Coverage, topics: list[ChosenTopic]) -> bool:
+    return all(
+        coverage.has((chosen.topic.name, chosen.topic.copy, number), one.start, one.end)
+        for chosen in topics
+        for number, one in enumerate(chosen.partitions)
+    )
+
+
+def _partitions(
+    store: Store, pieces: Pieces, topics: list[ChosenTopic], choice: Choice, until_ms: int | None
+) -> dict[_Key, StoredPartition]:
+    chosen, parts = {}, {}
+    for topic in topics:
+        for number, one in enumerate(topic.partitions):
+            key = topic.topic.name, number
+            chosen[key], parts[key] = one, pieces.between(topic.topic, number, one.start, one.end)
+    cuts = {key: Cut(one.end, one.end, {}) for key, one in chosen.items()}
+    if until_ms is not None:
+        cuts |= _cuts_at(store, chosen, parts, until_ms)
+    cuts = _with_left_out(cuts, choice.moment)
+    if until_ms is not None and any(cut.committed for cut in cuts.values()):
+        whole = whole_commits(_commits(store, pieces, choice, until_ms))
+        cuts = {key: cut._replace(committed=whole.get(key, {})) for key, cut in cuts.items()}
+    for key, cut in cuts.items():
+        parts[key] = [part for part in parts[key] if part.piece.start < cut.offset]
+    small = SmallPieces(store, chain.from_iterable(parts.values()))
+    return {
+        key: StoredPartition(store, small, key[1], parts[key], one.start, cuts[key])
+        for key, one in chosen.items()
+    }
+
+
+def _with_left_out(cuts: dict[_Key, Cut], moment: Moment) -> dict[_Key, Cut]:
+    """Add the transactions that were open at the moment."""
+    left_out: dict[_Key, dict[int, int]] = {}
+    for name, number, producer_id, first in moment.left_out:
+        # Before the first backup, nothing is sure, and the markers decide about all transactions.
+        if (name, number) in cuts and first < cuts[name, number].sure_until:
+            left_out.setdefault((name, number), {})[producer_id] = first
+    return cuts | {key: cuts[key]._replace(left_out=found) for key, found in left_out.items()}
+
+
+def _commits(store: Store, pieces: Pieces, choice: Choice, until_ms: int) -> Iterator[Commit]:
+    """The commits between two backups, also in the topics that are not restored now.
+
+    Topics that are restored one by one then get the same transactions. A restore names the damage
+    in its own topics, and must not fail because of damage in the others.
+    """
+    for topic in choice.topics:
+        for number, one in enumerate(topic.partitions):
+            key = topic.topic.name, number
+            with suppress(BackupError):
+                tail = pieces.between(topic.topic, number, one.sure_until, one.end)
+                cuts = _with_left_out(
+                    _cuts_at(store, {key: one}, {key: tail}, until_ms), choice.moment
+                )
+                if key in cuts:
+                    batches = batches_of(store, tail, None, lambda *_: None)
+                    yield from commits_in(key, batches, cuts[key])
+
+
+def _cuts_at(
+    store: Store, chosen: dict[_Key, ChosenPartition], parts: dict[_Key, list[Part]], until_ms: int
+) -> dict[_Key, Cut]:
+    """Find the ends of the partitions that may have records from after ``until_ms``."""
+    tails = {
+        key: [part for part in parts[key] if part.piece.end > one.sure_until]
+        for key, one in chosen.items()
+        if one.sure_until != one.end
+    }
+    small = SmallPieces(store, chain.from_iterable(tails.values()))
+    cuts = {}
+    for key, tail in tails.items():
+        one = chosen[key]
+        batches = batches_of(store, tail, small, lambda *_: None)  # the restore names the damage
+        cuts[key] = cut_at(batches, one.sure_until, one.end, until_ms)
+    return cuts
+
+
+def _require_records(store: Store, last: Moment) -> None:
+    """The hourly backup goes on after a disaster, and may have found the new cluster empty."""
+    if not _has_records(last) and (earlier := _newest(store, _has_records)):
+        raise BackupError(
+            f"the last backup, of {time_text(last.taken_ms)}, has no records: choose one with "
+            f"--until, such as the last that has some, {time_text(earlier.taken_ms)}"
+        )
+
+
+def _has_records(moment: Moment) -> bool:
+    return any(extent.end for topic in moment.topics for extent in topic.partitions)
+
+
+def _newest(store: Store, is_wanted: Callable[[Moment], bool]) -> Moment | None:
+    return next(filter(is_wanted, moments(store)), None)
+
+
+def _not_there(store: Store, name: str) -> BackupError:
+    other = _newest(store, lambda moment: any(topic.name == name for topic in moment.topics))
+    advice = (
+        "" if other is None else f": the last one with it is --until {time_text(other.taken_ms)}"
+    )
+    return BackupError(f"topic {name!r} is not in this backup{advice}")

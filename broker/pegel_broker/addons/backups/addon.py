@@ -1,8 +1,0 @@
-"""Backups, as a node sees them: brokers pause commits, and accept the records of a restore."""
-
-from __future__ import annotations
-
-from pegel_broker.addons.backups import pause, restore
-from pegel_broker.extension.addon import AddOn
-
-BACKUPS = AddOn(handlers=[pause, restore])

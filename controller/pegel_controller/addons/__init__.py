@@ -1,1 +1,0 @@
-"""Optional parts of a controller. The rest of this package imports none of them."""
