@@ -20,7 +20,7 @@ $(INSTALLED): pyproject.toml $(KERNEL)
 	@$(PYTHON) -c 'import sys; sys.exit(0 if sys.version_info >= (3, 11) else "Pegel needs Python 3.11 or newer; run: make setup PYTHON=/path/to/python3.11")'
 	test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)
 	PEGEL_COMPILE=$(or $(PEGEL_COMPILE),kernel) $(BIN)/python -m pip install --quiet --disable-pip-version-check $(WHEELS) --editable .
-	$(BIN)/python -m compileall -q -j 0 client tools controller broker bench deploy
+	$(BIN)/python -m compileall -q -j 0 client tools controller broker bench deploy addons
 	@touch $@
 
 # With what `make test` needs. Python compiles the few of these modules that are ever imported.
@@ -38,7 +38,7 @@ $(STAMP): $(TESTABLE)
 # this copy is built again whenever a source has changed, so neither can hide an edit.
 COMPILED := $(VENV)/compiled
 WITH_COMPILED := PYTHONPATH="$(abspath $(COMPILED))"
-SOURCES := $(shell find client tools controller broker bench deploy -name '*.py')
+SOURCES := $(shell find client tools controller broker bench deploy addons -name '*.py')
 $(COMPILED): $(INSTALLED) hatch_build.py kernel_build.py $(SOURCES)
 	@echo "compiling, which takes minutes"; rm -rf $@ $@.new; touch $@.began
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --target $@.new .

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from pegel_tools.cli.main import main
+import sys
+
+from pegel.runtime import entry_points
 
 if __name__ == "__main__":
     try:
-        main()
+        entry_points.load("console_scripts", "pegel")()
+    except entry_points.InstallationError as error:
+        sys.exit(f"pegel: {error}")
     finally:
         # Where Ctrl-C ended code that was run from text (dataclasses are made so), CPython's ``-m``
         # ends by SIGINT whatever the exit code is, unless such code has run to its end since.

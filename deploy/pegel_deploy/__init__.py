@@ -1,1 +1,1 @@
-"""Files for the hosts that a cluster runs on."""
+"""The ways to start a cluster: on this machine, on hosts, in containers and on Kubernetes."""

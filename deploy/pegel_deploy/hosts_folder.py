@@ -354,7 +354,7 @@ def _write_service(home: Path, options: Options, requirements: str, wheel: bytes
     }.items():
         save(home / name, text)
     if options.registry:
-        save(home / REGISTRY_UNIT, files.template(f"addons/registry/{REGISTRY_UNIT}"))
+        save(home / REGISTRY_UNIT, files.template(REGISTRY_UNIT))
     else:
         (home / REGISTRY_UNIT).unlink(missing_ok=True)
     for old in home.glob("*.whl"):

@@ -38,7 +38,7 @@ def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -
         notes = kube.changes(earlier, options)
     template = files.template("kubernetes.yaml")
     if options.registry:
-        template += files.template("addons/registry/kubernetes.yaml")
+        template += files.template("kubernetes-registry.yaml")
     manifests = kube.manifests(template, options)
     text = kube.server_properties(options, settings.with_sync(settings.own_part(before), sync))
     settings.refuse_to_overwrite(SETTINGS_FILE, before, text, "the end of the file")

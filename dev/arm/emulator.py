@@ -18,7 +18,9 @@ from kernel_build import compile_kernel
 
 ROOT = Path(__file__).resolve().parents[2]
 COMPILER = "aarch64-linux-gnu-gcc"
-_SOURCES = [ROOT / name for name in ("client", "tools", "controller", "broker", "bench", "deploy")]
+_SOURCES = [
+    ROOT / name for name in ("client", "tools", "controller", "broker", "bench", "deploy", "addons")
+]
 _EXTRAS = ("tls", "schemas", "s3")
 # Debian 12 has glibc 2.36.
 _PLATFORMS = ("manylinux2014", *(f"manylinux_2_{minor}" for minor in range(17, 37)))

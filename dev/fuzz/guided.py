@@ -216,7 +216,9 @@ def worker(target: str, deadline: float, found: str, seeds: str) -> None:
     import atheris
 
     logging.disable(logging.WARNING)
-    with atheris.instrument_imports(include=["pegel", "pegel_broker", "pegel_controller"]):
+    with atheris.instrument_imports(
+        include=["pegel", "pegel_broker", "pegel_controller", "pegel_addons"]
+    ):
         from dev.fuzz import inputs
         from pegel.protocol import compiler
 

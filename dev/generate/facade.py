@@ -62,38 +62,38 @@ FACADES = (
         "from pegel.sync.reentry import held_check, reentry_error\n",
     ),
     Facade(
-        "addons/queues/sync.py", "Queue", "addons.queues.queue.Queue", ("addons/queues/queue.py",),
+        "sync/queue.py", "Queue", "queues.queue.Queue", ("queues/queue.py",),
         "Jobs for one worker",
         "from collections.abc import Iterator\n"
         "from pegel.queues.iterators import BY_HAND, JobIterator\n",
     ),
     Facade(
-        "addons/locks/sync/loss.py", "Loss", "addons.locks.ownership.Loss",
-        ("addons/locks/ownership.py",),
+        "sync/locks/loss.py", "Loss", "locks.ownership.Loss",
+        ("locks/ownership.py",),
         "The news that a lock may be lost,",
     ),
     Facade(
-        "addons/locks/sync/ownership.py", "Ownership", "addons.locks.ownership.Ownership",
-        ("addons/locks/ownership.py",),
+        "sync/locks/ownership.py", "Ownership", "locks.ownership.Ownership",
+        ("locks/ownership.py",),
         "What the owner of a lock has,",
         "from pegel.sync.locks.loss import Loss\n",
     ),
     Facade(
-        "addons/locks/sync/lock.py", "Lock", "addons.locks.lock.Lock",
-        ("addons/locks/exclusive.py", "addons/locks/lock.py"),
+        "sync/locks/lock.py", "Lock", "locks.lock.Lock",
+        ("locks/exclusive.py", "locks/lock.py"),
         "A lock that at most one program or thread has at a time,",
         "from pegel.sync.locks.ownership import Ownership\n",
     ),
     Facade(
-        "addons/locks/sync/election.py", "Election", "addons.locks.election.Election",
-        ("addons/locks/exclusive.py", "addons/locks/election.py"),
+        "sync/locks/election.py", "Election", "locks.election.Election",
+        ("locks/exclusive.py", "locks/election.py"),
         "An office that one of several candidates has at a time,",
         "from collections.abc import Iterator\nfrom pegel.locks.election import Leader\n"
         "from pegel.sync.locks.ownership import Ownership\n",
     ),
     Facade(
-        "addons/locks/sync/state.py", "State", "addons.locks.state.State",
-        ("addons/locks/state.py",),
+        "sync/locks/state.py", "State", "locks.state.State",
+        ("locks/state.py",),
         "Small values that all programs of a cluster see,",
         "from collections.abc import Iterator\n"
         "from pegel.sync.locks.ownership import Ownership\n",

@@ -37,8 +37,8 @@ _PLUMBING = (
     "pegel.producer.batch:ProducerBatch",
     "pegel.producer.loan:",
     "pegel.protocol.schema:",
-    "pegel.testing.suite.messages.plan:",
-    "pegel.testing.suite.programs:Programs",
+    "pegel_addons.fixture.suite.messages.plan:",
+    "pegel_addons.fixture.suite.programs:Programs",
 )
 # A class that is constructed from one of these is only ever constructed by Pegel.
 _INTERNALS = {"batch", "cluster", "portal", "session", "supply"}

@@ -29,14 +29,14 @@ Examples use the synchronous client. Each class says where asyncio needs `async`
 _SECTIONS = {
     "Clients, producers and consumers": r"",
     "Options and credentials": r"pegel\.(config|security)",
-    "Records": r"pegel\.(types|runtime\.formats|protocol)",
+    "Records": r"pegel\.(types|formats|protocol)",
     "Administration": r".*\badmin\b|pegel\.security\.acl",
-    "Queues": r"pegel\.addons\.queues",
-    "Locks and shared values": r"pegel\.addons\.locks",
-    "Schemas, tracing and metrics": r"pegel\.(addons\.(schemas|tracing)|metrics)",
+    "Queues": r"pegel\.(queues|sync\.queue)",
+    "Locks and shared values": r"pegel\.(sync\.)?locks",
+    "Schemas, tracing and metrics": r"pegel\.(schemas|tracing|metrics)",
     "Whole batches": r"pegel\.batches",
     "Errors": r".*\berrors\b",
-    "Testing": r"pegel\.testing",
+    "Testing": r"pegel\.testing|pegel_addons\.fixture",
 }
 _LINE_LENGTH = 100
 _SYNCHRONOUS = re.compile(r"\bsync\b")

@@ -32,6 +32,9 @@ SUITES = {
         "tests/broker/log",
     ],
     "pegel_controller": ["tests/controller/control", "tests/controller/node"],
+    "pegel_addons.backups": ["tests/addons/backups"],
+    "pegel_addons.locks": ["tests/addons/locks"],
+    "pegel_addons.queues": ["tests/addons/queues"],
     "pegel": ["tests/client/producer", "tests/client/protocol", "tests/client/consumer"],
 }
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from types import FrameType, FunctionType
 
-_SERVERS = ("pegel_broker", "pegel_controller")
+_SERVERS = ("pegel_broker", "pegel_controller", "pegel_addons")
 
 
 @contextmanager

@@ -25,9 +25,7 @@ import threading
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from functools import cache
 from importlib import import_module
-from importlib.metadata import entry_points
 from typing import Any
 
 _COMMANDS = [[sys.executable, "-m", module] for module in ("pegel", "pegel_bench.load.worker")]
@@ -173,12 +171,12 @@ def _preload() -> None:
     from pegel.protocol.api_keys import APIS, ApiKey
     from pegel.protocol.compiler import struct_codec
     from pegel.protocol.messages import REQUESTS, RESPONSES
-    from pegel_tools.cli.main import BUILT_IN
-    from pegel_tools.cli.shared import group
+    from pegel.runtime import entry_points
+    from pegel_tools.cli.main import BUILT_IN, EXTENDED_GROUP, GROUP
 
-    group.entry_points = find = cache(entry_points)  # type: ignore[attr-defined]
-    added = (point.module for point in find(group="pegel.commands"))
-    for module in (*BUILT_IN.values(), *added, *_LATE):
+    for group in GROUP, EXTENDED_GROUP, "pegel.local_cluster":
+        entry_points.load_all(group)
+    for module in (*BUILT_IN.values(), *_LATE):
         import_module(module)
     for key in (ApiKey[name] for name in _COMMON_APIS):
         for messages in REQUESTS, RESPONSES:

@@ -15,7 +15,7 @@ from tests.repository.sources import ROOT, nodes
 
 SOURCES = [
     p
-    for part in ("client", "tools", "controller", "broker", "bench", "deploy")
+    for part in ("client", "tools", "controller", "broker", "bench", "deploy", "addons")
     for p in (ROOT / part).rglob("*.py")
 ]
 PAGES = [ROOT / "README.md", *(ROOT / "docs").rglob("*.md"), *(ROOT / "grafana").rglob("*.y*ml")]

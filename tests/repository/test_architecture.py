@@ -13,8 +13,9 @@ from tests.repository.sources import ROOT, nodes
 
 pytestmark = pytest.mark.ci
 
-SOURCES = ("client", "tools", "controller", "broker", "bench", "deploy", "dev", "tests")
+SOURCES = ("client", "tools", "controller", "broker", "bench", "deploy", "addons", "dev", "tests")
 READMES = [f"{name}/README.md" for name in SOURCES if (ROOT / name / "README.md").exists()]
+READMES += sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("addons/*/*/README.md"))
 _IDENTIFIER = re.compile(r"[A-Za-z_]\w*")
 _PATH = re.compile(r"[\w.-]*/[\w./-]*")
 _DECLARATION = re.compile(r"^ *(?:async )?(class|def) (\w+)", re.MULTILINE)

@@ -18,6 +18,11 @@ BOTH_CLOCKS = {
     # Its loop's clock is `real_time.monotonic`.
     "addons/pegel_addons/fixture/suite/proxy/connection.py",
 }
+OF_SERVERS = [
+    str(path.relative_to(ROOT))
+    for part in ("broker", "controller", "local", "deploy", "bench")
+    for path in ROOT.glob(f"addons/pegel_addons/*/{part}")
+]
 
 
 def modules_with(pattern, *folders):
@@ -28,10 +33,10 @@ def modules_with(pattern, *folders):
 
 
 def test_servers_and_the_bench_tell_the_loop_only_how_long_to_wait():
-    assert modules_with(LOOP_CLOCK, "broker", "controller", "bench", "deploy") == set()
+    assert modules_with(LOOP_CLOCK, "broker", "controller", "bench", "deploy", *OF_SERVERS) == set()
 
 
 @pytest.mark.ci
 def test_no_module_of_the_client_or_the_tools_uses_both_clocks():
-    folders = "client", "tools"
+    folders = "client", "tools", "addons"
     assert modules_with(LOOP_CLOCK, *folders) & modules_with(OTHER_CLOCK, *folders) == BOTH_CLOCKS

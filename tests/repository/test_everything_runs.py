@@ -23,10 +23,10 @@ RUN_BY_TESTS = {
     "crash-points": "system/campaigns/test_crash_points.py",
     "exactly-once": "system/campaigns/test_exactly_once.py",
     "facade": "client/sync/test_facade.py",
-    "jobs": "system/campaigns/test_jobs.py",
+    "jobs": "system/addons/queues/test_campaign.py",
     "model-raft": "controller/raft/simulated/test_model.py",
-    "shared-state": "system/campaigns/test_shared_state.py",
-    "shop": "client/testing/suite/test_applications.py",
+    "shared-state": "system/addons/locks/test_campaign.py",
+    "shop": "addons/fixture/suite/test_applications.py",
     "simulate-raft": "controller/raft/simulated/test_simulator.py",
     "sinks": "system/campaigns/test_sinks.py",
 }
@@ -35,7 +35,7 @@ STARTED_ELSEWHERE = {
     "campaigns": {
         "chores.slow_node",
         "exactly_once.loops",
-        "mirror.verdicts",
+        "addons.mirror.verdicts",
         "ordinary_life.consumer",
         "sinks.loops",
     },

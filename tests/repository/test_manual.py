@@ -20,6 +20,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PAGES = [
     *(ROOT / f"{name}.md" for name in ("README", "ARCHITECTURE", "CONTRIBUTING", "SECURITY")),
     *sorted(ROOT.glob("[!.]*/README.md")),
+    *sorted(ROOT.glob("addons/*/*/README.md")),
     *sorted((ROOT / "docs").rglob("*.md")),
 ]
 _FENCE = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)

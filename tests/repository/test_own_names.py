@@ -13,7 +13,17 @@ BY_BARE_NAME = re.compile(
 
 
 def test_no_text_installs_pegel_by_its_bare_name():
-    folders = ["bench", "broker", "client", "controller", "deploy", "docs", "grafana", "tools"]
+    folders = [
+        "addons",
+        "bench",
+        "broker",
+        "client",
+        "controller",
+        "deploy",
+        "docs",
+        "grafana",
+        "tools",
+    ]
     files = [ROOT / "README.md", ROOT / "Makefile"]
     files += [file for name in folders for file in (ROOT / name).rglob("*") if is_text(file)]
     found = {str(file): BY_BARE_NAME.search(file.read_text()) for file in files}

@@ -10,7 +10,7 @@ import pytest
 pytestmark = pytest.mark.ci
 
 ROOT = Path(__file__).resolve().parents[2]
-_SHIPPED = ("client", "tools", "controller", "broker", "bench", "deploy", "grafana")
+_SHIPPED = ("client", "tools", "controller", "broker", "bench", "deploy", "addons", "grafana")
 
 
 def test_pages_that_the_source_names_exist() -> None:

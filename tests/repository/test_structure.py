@@ -27,44 +27,24 @@ SOURCES = {
     "pegel_broker": ROOT / "broker" / "pegel_broker",
     "pegel_bench": ROOT / "bench" / "pegel_bench",
     "pegel_deploy": ROOT / "deploy" / "pegel_deploy",
+    "pegel_addons": ROOT / "addons" / "pegel_addons",
 }
 MAY_IMPORT = {
     "pegel": {"pegel"},
     "pegel_tools": {"pegel", "pegel_tools"},
     "pegel_controller": {"pegel", "pegel_controller"},
-    "pegel_broker": {"pegel", "pegel_tools", "pegel_controller", "pegel_broker"},
+    "pegel_broker": {"pegel", "pegel_controller", "pegel_broker"},
     "pegel_bench": {"pegel", "pegel_tools", "pegel_bench"},
     "pegel_deploy": {"pegel", "pegel_tools", "pegel_controller", "pegel_broker", "pegel_deploy"},
+    "pegel_addons": set(SOURCES),
 }
-# Modules next to the folders of a package: only those that users import, by their current or old
-# names.
+# Modules next to the folders of a package: only those that users import.
 LOOSE = {
-    "pegel": {"client", "config", "errors", "formats", "pytest_plugin", "types"},
+    "pegel": {"client", "config", "errors", "formats", "types"},
     "pegel_controller": set(),
     "pegel_broker": set(),
+    "pegel_addons": set(),
 }
-# `python -m pegel` is the command line.
-EXCEPTIONS = {("client/pegel/__main__.py", "pegel_tools")}
-
-# An add-on is a folder `addons/NAME` in each package that it touches. The pytest fixture `kafka`
-# counts as one, because it follows queues and locks too; only its documented paths keep it out of
-# `addons`. The rest of `pegel.testing`, which starts local clusters, belongs to the core.
-FIXTURE = ("pegel.pytest_plugin", "pegel_addons.fixture.suite")
-# Only these files and folders put the core and add-ons together. Add-ons may import each other,
-# and `pegel_bench` uses everything, as any program may.
-ASSEMBLY = (
-    "client/pegel/__init__.py",
-    "client/pegel/_exports.py",
-    "client/pegel/client.py",
-    "client/pegel/sync/client.py",
-    "tools/pegel_tools/cli/records/consume.py",
-    "tools/pegel_tools/cli/monitoring/exporter.py",
-    "tools/pegel_tools/cli/groups/command.py",
-    "tools/pegel_tools/cli/topics/command.py",
-    "tools/pegel_tools/health/collecting/addon_checks.py",
-    "deploy/pegel_deploy/local_cluster/",
-    "broker/pegel_broker/node/",
-)
 DEPENDENCIES = {
     "aiokafka",
     "avro",
@@ -121,6 +101,9 @@ SEAM_FILES = {
     "client/pegel/runtime/networks/web.py",
 }
 OUTERMOST = (
+    "addons/pegel_addons/fixture/suite/",
+    "addons/pegel_addons/queues/bench/",
+    "addons/pegel_addons/registry/deploy/",
     "bench/",
     "addons/pegel_addons/page/local/",
     "addons/pegel_addons/registry/local/",
@@ -183,19 +166,23 @@ def test_imports_go_one_way_only(package: str) -> None:
                 if ours
                 else (top in sys.stdlib_module_names or top in DEPENDENCIES or top == "__future__")
             )
-            if not allowed and (_relative(path), top) not in EXCEPTIONS:
+            if not allowed:
                 wrong.append(f"{_relative(path)}:{line} imports {name}")
     assert not wrong, "\n".join(wrong)
 
 
-def test_the_brokers_monitoring_needs_no_tools() -> None:
-    wrong = [
-        f"{_relative(path)}:{line} imports {name}"
-        for path in files(SOURCES["pegel_broker"] / "monitoring")
-        for line, name in _imports(path)
-        if name.startswith("pegel_tools")
+def test_nothing_below_the_addons_names_them() -> None:
+    """Not even in a string, with which they could be imported or started."""
+    below = [
+        path for name, root in SOURCES.items() if name != "pegel_addons" for path in files(root)
     ]
-    assert not wrong, "what both need belongs in pegel.monitoring"
+    assert [_relative(path) for path in below if "pegel_addons" in path.read_text()] == []
+
+
+def test_each_addon_has_a_readme() -> None:
+    folders = [path.parent for path in SOURCES["pegel_addons"].glob("*/__init__.py")]
+    assert folders
+    assert [folder.name for folder in folders if not (folder / "README.md").exists()] == []
 
 
 Graph = Mapping[str, set[str]]
@@ -237,32 +224,6 @@ def _all() -> Graph:
     return _graph(_paths())
 
 
-def _is_addon(module: str) -> bool:
-    return ".addons." in module or module.startswith(FIXTURE)
-
-
-def _is_assembly(module: str) -> bool:
-    return _relative(_paths()[module]).startswith(ASSEMBLY)
-
-
-def test_the_core_imports_no_addon() -> None:
-    found = {
-        _relative(_paths()[name]): addons
-        for name, imported in _all().items()
-        if not (_is_addon(name) or _is_assembly(name) or name.startswith("pegel_bench"))
-        and (addons := sorted(filter(_is_addon, imported)))
-    }
-    assert not found, "let the add-on plug in through a registry or an interface"
-
-
-def _without_plugging_in(graph: Graph) -> Graph:
-    """Without the imports of add-ons by others: add-ons are above the folders that they extend."""
-    return {
-        name: imported if _is_addon(name) else {other for other in imported if not _is_addon(other)}
-        for name, imported in graph.items()
-    }
-
-
 def _circle(graph: Graph) -> str | None:
     """One import cycle, in order."""
     try:
@@ -298,10 +259,10 @@ def _parent(name: str, depth: int) -> str:
     return _folder(name, depth - 1) if depth > 1 else ""
 
 
-@pytest.mark.parametrize("depth", [1, 2])
+@pytest.mark.parametrize("depth", [0, 1, 2])
 def test_folders_do_not_import_each_other_in_a_circle(depth: int) -> None:
     """So that a package can be read from the top down, one folder after another."""
-    found = _circle(_folders(_without_plugging_in(_all()), depth))
+    found = _circle(_folders(_all(), depth))
     assert found is None, f"what each needs belongs below both: {found}"
 
 

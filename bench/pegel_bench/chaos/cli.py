@@ -11,10 +11,10 @@ from pathlib import Path
 import click
 
 from pegel.text.parsing.pairs import split_setting
+from pegel.text.parsing.settings import plain_number
 from pegel_bench.shared.lines import progress_lines
 from pegel_bench.shared.options import INTERRUPTED, OutputFile, write_results
 from pegel_tools.cli.shared.options import once_each
-from pegel_tools.cli.shared.setting_values import plain_number
 from pegel_tools.cli.shared.value_types import Directory
 
 

@@ -13,7 +13,7 @@ from pegel.testing.delivery import Place
 from pegel_bench.chaos.background import Background
 from pegel_bench.chaos.finding import Finding
 from pegel_bench.load.access import access
-from pegel_bench.load.workers import GroupPosition, Workers, stop
+from pegel_bench.load.workers import GroupPosition, Workers, new_workers, stop
 
 PREPARED_WITHIN = 60.0
 # Time limit after the last fault until all jobs are done.
@@ -41,7 +41,7 @@ class ShareGroupLoad(Background):
 
     async def _run(self) -> None:
         async with pegel.AsyncClient(self._bootstrap, **access()) as client:
-            workers = self._workers = Workers(
+            workers = self._workers = new_workers(
                 client, self._topic, self._partitions, f"{self._topic}-workers", self._seed
             )
             await workers.prepare(PREPARED_WITHIN)

@@ -21,7 +21,7 @@ from pegel.errors import (
 from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.types import CommittedOffset, TopicPartition
 from pegel_bench.load.access import access
-from pegel_bench.load.workers import Workers, stop
+from pegel_bench.load.workers import Workers, new_workers, stop
 from pegel_bench.soak.streams import (
     Copies,
     Findings,
@@ -303,7 +303,7 @@ class Load:
     async def _share(self) -> None:
         """Write jobs, and check what has become of them while the workers are busy with others."""
         async with pegel.AsyncClient(self._bootstrap, **access()) as client:
-            workers = Workers(client, JOBS, PARTITIONS, f"{JOBS}-workers", "soak")
+            workers = new_workers(client, JOBS, PARTITIONS, f"{JOBS}-workers", "soak")
             await workers.prepare(TIMEOUT)
             working = asyncio.create_task(workers.work())
             written = done = 0  # in each partition

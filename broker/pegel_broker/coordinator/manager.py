@@ -15,7 +15,6 @@ from uuid import UUID
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime import World
-from pegel_addons.backups.broker.commit_gate import CommitGate
 from pegel_broker.coordinator.group.addon_groups import AddOnGroups, ShardState
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.topics import TopicIndex
@@ -98,7 +97,6 @@ class CoordinatorManager:
         self._forget_topics: dict[str, Callable[[int, DeletedTopics], None]] = {}
         settings = self.group_settings = GroupSettings(lambda: self.image, static_configs, node_id)
         self.group_counters = GroupCounters()
-        self.commit_gate = CommitGate()
         self.topics = TopicIndex(thread_time=world.thread_time)
         self.groups: CoordinatorRuntime[GroupShard] = self.add(
             GROUPS,

@@ -1,4 +1,4 @@
-"""What an add-on can contribute to a node. ``node/installed.py`` lists the add-ons.
+"""What an add-on can contribute to a node. ``node/installed.py`` finds the add-ons.
 
 An add-on imports whatever it needs of the core. The core knows it only as an ``AddOn``.
 """
@@ -23,7 +23,6 @@ from pegel_broker.monitoring.metrics.group_positions import GroupProgress
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.security.tls import NodeNetworks
 from pegel_controller.node.extension import ControllerExtension
-from pegel_deploy.local_cluster.cluster_page import ClusterContext, ClusterPage
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +68,6 @@ class AddOn:
             rules of ``monitoring/metrics/collector.py``.
         setting_problems: checks the add-on's settings before a node starts, and returns a line for
             each problem. The settings are declared in the core's tables.
-        cluster_page: creates the page of ``pegel up``. Only one add-on can have it.
     """
 
     handlers: Sequence[ModuleType] = ()
@@ -82,4 +80,3 @@ class AddOn:
     api: Callable[[SiteContext], AddOnSite] | None = None
     readings: Readings | None = None
     setting_problems: Callable[[Mapping[str, str]], Iterable[str]] | None = None
-    cluster_page: Callable[[ClusterContext], ClusterPage] | None = None

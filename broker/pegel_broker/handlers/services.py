@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import AbstractAsyncContextManager, nullcontext
+
 from pegel_controller.metadata import MetadataImage
 
 
@@ -16,6 +18,10 @@ class BrokerService:
 
     def on_node_suspected(self) -> None:
         """Another node may have died. Work that can wait should let elections go first."""
+
+    def commit(self) -> AbstractAsyncContextManager[None]:
+        """Encloses the commit of a transaction, which begins once the block is entered."""
+        return nullcontext()
 
     async def close(self) -> None:
         """The broker stops. Its coordinators are closed already, its replicas are not."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
-from contextlib import nullcontext
+from contextlib import AsyncExitStack
 from typing import Any
 
 from pegel.protocol.api_keys import ApiKey
@@ -211,7 +211,10 @@ async def end_txn(request: Request[EndTxnRequest]) -> EndTxnResponse:
     transactional_id, commit = message.transactional_id, message.committed
     producer = ProducerIdAndEpoch(message.producer_id, message.producer_epoch)
     version = EPOCH_PER_TRANSACTION if request.version >= _EPOCH_PER_END_FROM else 0
-    async with request.broker.coordinators.commit_gate.commit() if commit else nullcontext():
+    async with AsyncExitStack() as stack:
+        if commit:
+            for service in request.broker.services.values():
+                await stack.enter_async_context(service.commit())
         answer = await ask_coordinator(
             request.broker,
             transactional_id,

@@ -14,15 +14,15 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Hashable, Iterable
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 from uuid import UUID
 
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.codec import RequestHeader
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages import REQUESTS
 from pegel.protocol.messages.fetch import FetchRequest, FetchResponse
 from pegel.protocol.messages.produce import ProduceResponse
-from pegel.protocol.messages.share_fetch import ShareFetchRequest
 from pegel.protocol.schema import Message
 from pegel.runtime.logging.log_events import Event, LogLimit
 from pegel_broker.handlers.fetched_topics import topics_of
@@ -53,7 +53,6 @@ _WAITS_FOR_OTHERS = {
 }
 _EVER = float("inf")
 _FETCH: Final = int(ApiKey.FETCH)
-_SHARE_FETCH: Final = int(ApiKey.SHARE_FETCH)
 
 
 class Sender(NamedTuple):
@@ -125,6 +124,12 @@ class Accounting:
             key: ApiStats(APIS[key].name, _EVER if key in _WAITS_FOR_OTHERS else 0.0)
             for key in sorted(advertised())
         }
+        # The requests of these APIs say how long they may wait.
+        self._long_polls = {
+            key
+            for key in self.by_api.keys() - _WAITS_FOR_OTHERS
+            if "max_wait_ms" in REQUESTS[key].__annotations__
+        }
         self.follower_fetch = ApiStats(FOLLOWER_FETCH)
         self.clients = ClientTable()
         self.postponed = 0  # decoded requests that wait for a turn of their own
@@ -152,9 +157,8 @@ class Accounting:
             slot.allowed_wait = message.max_wait_ms / 1000
             if message.replica_id >= 0 or message.replica_state.replica_id >= 0:
                 slot.stats = self.follower_fetch
-        elif header.api_key == _SHARE_FETCH:
-            assert isinstance(message, ShareFetchRequest)
-            slot.allowed_wait = message.max_wait_ms / 1000
+        elif header.api_key in self._long_polls:
+            slot.allowed_wait = cast("Any", message).max_wait_ms / 1000
         else:
             slot.allowed_wait = stats.allowed_wait
         return slot

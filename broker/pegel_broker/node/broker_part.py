@@ -14,6 +14,7 @@ from functools import cached_property, partial
 
 from pegel.protocol.schema import Message
 from pegel.runtime import World
+from pegel.runtime.entry_points import REINSTALL
 from pegel.runtime.logging.log_events import Event
 from pegel.runtime.scheduling.ticks import TICK
 from pegel.text.parsing.addresses import is_loopback, write_address
@@ -23,6 +24,7 @@ from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
 from pegel_broker.coordinator.manager import CoordinatorManager
 from pegel_broker.coordinator.producer_ids import ProducerIds
+from pegel_broker.coordinator.runtime.kinds import SHARE_STATES
 from pegel_broker.coordinator.transaction.options import TransactionOptions
 from pegel_broker.handlers.authorization.gate import answer_here
 from pegel_broker.handlers.context import Broker
@@ -53,6 +55,7 @@ from pegel_broker.security.authorizer import new_authorizer
 from pegel_controller.control.directory_verdict import DirectoryVerdict
 from pegel_controller.control.heartbeat_gaps import SILENCE_MAX
 from pegel_controller.metadata import MetadataDelta, MetadataImage
+from pegel_controller.metadata.features import SHARE_GROUPS, level_of
 from pegel_controller.metadata.log_id import log_id_of
 from pegel_controller.metadata.replication_defaults import to_declare
 from pegel_controller.node.controller_addresses import Controllers
@@ -356,6 +359,8 @@ class BrokerPart:
         config, world, session = self._config, self._context.world, self.session
         await session.caught_up.wait()
         self._storage.on_registered(session.incarnation, session.verdict)
+        if self._stop_without_queues():
+            return
         try:
             await prepare_users(config, world, self.broker)
         except NodeConfigError as error:
@@ -426,8 +431,28 @@ class BrokerPart:
         self.offline.on_metadata(image)
         self.peers.on_metadata(delta)
         self.broker.coordinators.apply(delta, image)
+        if self.session.caught_up.is_set():
+            self._stop_without_queues()
         if delta.configs_changed:
             self.maintenance.on_configs_changed()
+
+    def _stop_without_queues(self) -> bool:
+        """Stop if the cluster uses queues, and this broker lacks their add-on; return whether.
+
+        The queues whose partitions or state this broker leads would stand still without a sign.
+        """
+        image, topic = self.broker.image, SHARE_STATES.topic
+        is_missing = (
+            topic in image.topics_by_name
+            and level_of(image, SHARE_GROUPS) > 0
+            and all(runtime.topic != topic for runtime in self.broker.coordinators.runtimes)
+        )
+        if is_missing:
+            self._context.fail(
+                f"the topic {topic} needs the add-on for queues, which this node does not have: "
+                f"{REINSTALL}"
+            )
+        return is_missing
 
     def _on_address_checked(self, problem: str) -> None:
         self.obstacle = problem

@@ -18,6 +18,7 @@ from pegel.protocol.build import BUILD
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
 from pegel.runtime.disks.disk import RealDisk, ThreadDiskQueue
+from pegel.runtime.entry_points import REINSTALL
 from pegel.runtime.logging.log_events import Event, logs_to_file
 from pegel.runtime.networks.network import RealNetwork
 from pegel.runtime.processes.file_limit import raise_limit
@@ -34,6 +35,7 @@ from pegel_broker.log.open_files import OpenFiles, largest_file
 from pegel_broker.monitoring.http.views import refusing_writes, why_not_in_sync, why_not_ready
 from pegel_broker.node import garbage
 from pegel_broker.node.errors import NodeError
+from pegel_broker.node.installed import ADDONS
 from pegel_broker.node.node import Node
 from pegel_broker.node.service_manager import ServiceManager
 
@@ -299,6 +301,8 @@ def run_node(
     _log.info(
         Event("starts", version=current_version(), build=BUILD, python=python, pid=os.getpid())
     )
+    if not ADDONS:
+        _log.warning("this node has no add-ons, such as queues and locks; for them, %s", REINSTALL)
     # systemd's watchdog ends a node that hangs with SIGABRT: show where each thread was.
     faulthandler.enable(_STANDARD_ERROR)
     sys.setswitchinterval(SWITCH_INTERVAL)

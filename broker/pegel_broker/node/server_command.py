@@ -16,8 +16,8 @@ import click
 from pegel.runtime.disks.disk import skip_syncs
 from pegel.text.parsing.addresses import write_address
 from pegel.text.parsing.pairs import split_setting
+from pegel.text.parsing.settings import plain_number
 from pegel.text.untrusted_text import decode_text
-from pegel_tools.cli.shared.setting_values import plain_number
 
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig

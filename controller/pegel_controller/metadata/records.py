@@ -13,6 +13,7 @@ from uuid import UUID
 import msgpack
 
 from pegel.protocol.immutable import immutable
+from pegel.runtime.entry_points import REINSTALL
 from pegel_controller.metadata.wire import Wire
 
 
@@ -26,7 +27,7 @@ class MissingAddOnError(ValueError):
     def __init__(self, what: str) -> None:
         super().__init__(
             f"{what} needs the add-on for locks and shared state, which this node does not have: "
-            "start it from an installation that includes the add-on"
+            f"{REINSTALL}"
         )
 
 

@@ -1,0 +1,1 @@
+"""``pegel up``, and the commands that change the cluster that it runs."""

@@ -8,7 +8,7 @@ import shlex
 import signal
 import sys
 import time
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 import click
 
+from pegel.runtime import entry_points
 from pegel.runtime.disks.disk import Lock
 from pegel.runtime.networks.free_ports import Ports
 from pegel.runtime.processes.readiness import readable
@@ -357,13 +358,12 @@ class Supervisor:
         "" without the add-on, and if clients authenticate only by certificate, which the page does
         not support.
         """
-        from pegel_broker.node.installed import ADDONS
-
-        new_page = next((addon.cluster_page for addon in ADDONS if addon.cluster_page), None)
+        pages: list[Callable[[ClusterContext], ClusterPage]]
+        pages = entry_points.load_all("pegel.local_cluster")
         logs_in = (self._directory / USERS_FILE).exists()
-        if new_page is None or (self._config.tells_users_apart and not logs_in):
+        if not pages or (self._config.tells_users_apart and not logs_in):
             return ""
-        self._page = new_page(
+        self._page = pages[0](
             ClusterContext(
                 port=layout.page,
                 bootstrap=layout.bootstrap,

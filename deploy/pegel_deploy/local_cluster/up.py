@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -12,8 +12,6 @@ import click
 
 from pegel.runtime.networks.free_ports import Ports
 from pegel.text.plurals import counted
-from pegel_addons.registry.cli.option import schema_registry_option
-from pegel_addons.registry.local.process import ClusterAccess, RegistryProcess, reserve_port
 from pegel_broker.node.server_command import (
     declaring,
     key_and_value,
@@ -28,12 +26,7 @@ from pegel_deploy.local_cluster.certificate_authority import certify, make_autho
 from pegel_deploy.local_cluster.directory_lock import claim
 from pegel_deploy.local_cluster.kept_settings import with_kept_settings
 from pegel_deploy.local_cluster.layout import (
-    ADMIN,
-    AUTHORITY_FILE,
-    CERTIFICATE_FILE,
-    PASSWORD_FILE,
     REPLICAS,
-    USERS_FILE,
     Layout,
     make_token,
     plan,
@@ -49,12 +42,14 @@ from pegel_deploy.local_cluster.remote_access import (
     check_remote_login,
     listening_host,
 )
-from pegel_deploy.local_cluster.supervisor import Supervisor
-from pegel_tools.cli.shared.login import read_password
+from pegel_deploy.local_cluster.supervisor import LocalRegistry, Supervisor
 from pegel_tools.cli.shared.value_types import Directory
 
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig
+
+# Returns the registry of a cluster, and the settings with which its nodes use that registry.
+NewRegistry = Callable[[Path, Layout, Ports], tuple[LocalRegistry, Sequence[str]]]
 
 _OPEN_TO_ALL = (
     "there is no authentication, so anyone who can reach the advertised ports can read, write and "
@@ -152,17 +147,6 @@ _LOCAL_AGAIN = "the last start had --advertise, but this time only this machine 
     "stays until you set it again.",
 )
 @topic_option
-@click.option(
-    "--registry",
-    is_flag=True,
-    help="Also run a schema registry, on port 8081. The live page decodes records with it.",
-)
-@click.option(
-    "--registry-port",
-    type=click.IntRange(0, 65_535),
-    help="Another port for it; 0 picks a free one. Implies --registry.",
-)
-@schema_registry_option
 @log_level_option
 @log_format_option
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document when it is ready.")
@@ -191,12 +175,10 @@ def up(
     as_json: bool,
     until_eof: bool,
     breakable: bool,
-    schema_registry: str | None = None,
-    registry: bool = False,
-    registry_port: int | None = None,
     topics: tuple[str, ...] = (),
     advertise: str = "",
     no_sync: bool = False,
+    new_registry: NewRegistry | None = None,  # from the options of an add-on
 ) -> None:
     """Start a cluster of real processes on this machine and run it until Ctrl-C or `pegel down`.
 
@@ -206,7 +188,6 @@ def up(
         pegel server --config DATA_DIR/node-N/server.properties
     """
     from pegel.text.parsing import properties_file
-    from pegel_addons.registry.node_settings import registry_settings, with_registry
     from pegel_broker.config.memory_limit import note_shared_memory
     from pegel_broker.config.node_config import NodeConfigError
     from pegel_broker.node.configuration import checked_config
@@ -217,7 +198,6 @@ def up(
             raise click.UsageError("--no-sync means write.caching=true: leave it or --set out")
         settings = ("write.caching=true", *settings)
         click.echo(f"pegel up: {_NOT_SYNCED}", err=True)
-    settings = with_registry(settings, schema_registry)
     declared = declaring(topics, dict(map(key_and_value, settings)))
     settings = (*settings, *(f"{key}={value}" for key, value in declared.items()))
     directory = Path(data_dir).absolute()
@@ -244,10 +224,9 @@ def up(
         if rights is not None and rights != layout.rights:
             layout.rights = rights
             layout.save(directory)
-        if registry or registry_port is not None:
-            own_registry = _registry(directory, layout, reserve_port(registry_port, ports))
-            if not schema_registry:
-                settings = (*registry_settings(own_registry.url, own_registry.user_info), *settings)
+        if new_registry is not None:
+            own_registry, for_registry = new_registry(directory, layout, ports)
+            settings = (*for_registry, *settings)
         earlier = settings_before(directory, layout)
         settings = with_kept_settings(earlier, settings)
         before = earlier[0] if earlier else {}
@@ -316,16 +295,6 @@ def _tell_unused_resets(directory: Path, configs: Mapping[int, NodeConfig]) -> N
     for folder in directory, *(Path(config.data_dir) for config in configs.values()):
         if folder not in readers and (folder / RESET_FILE).exists():
             click.echo(f"pegel up: warning: {folder / RESET_FILE} is ignored: {why}", err=True)
-
-
-def _registry(directory: Path, layout: Layout, port: int) -> RegistryProcess:
-    login, tls = None, None
-    if (directory / USERS_FILE).exists():
-        login = ADMIN, read_password(str(directory / PASSWORD_FILE))
-    if (directory / AUTHORITY_FILE).exists():
-        tls = directory / AUTHORITY_FILE, directory / f"node-{min(layout.nodes)}" / CERTIFICATE_FILE
-    access = ClusterAccess(layout.bootstrap, login, tls)
-    return RegistryProcess(port, access, directory / "registry.log")
 
 
 def _check_replicas(config: NodeConfig, layout: Layout) -> None:

@@ -45,7 +45,7 @@ def test_no_other_module_imports_the_package():
     importing = re.compile(r'^\s*(from|import) crc32c\b|ImportModule\("crc32c', re.MULTILINE)
     found = [
         file.name
-        for folder in ("bench", "broker", "client", "controller", "deploy", "tools")
+        for folder in ("addons", "bench", "broker", "client", "controller", "deploy", "tools")
         for pattern in ("*.py", "*.c")
         for file in (ROOT / folder).rglob(pattern)
         if importing.search(file.read_text())

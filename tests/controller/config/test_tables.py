@@ -23,7 +23,13 @@ from pegel_controller.config.document import document
 from pegel_controller.config.group_keys import limits
 
 ROOT = Path(__file__).resolve().parents[3]
-SOURCES = [ROOT / "controller" / "pegel_controller", ROOT / "broker" / "pegel_broker"]
+SOURCES = [
+    ROOT / "controller" / "pegel_controller",
+    ROOT / "broker" / "pegel_broker",
+    *ROOT.glob("addons/pegel_addons/*/broker"),
+    *ROOT.glob("addons/pegel_addons/*/controller"),
+    ROOT / "addons/pegel_addons/registry",
+]
 TABLES = ROOT / "controller" / "pegel_controller" / "config"
 # LogConfig is built from settings; a field that nothing reads has no effect.
 LOG_CONFIG = ROOT / "broker" / "pegel_broker" / "log" / "config.py"

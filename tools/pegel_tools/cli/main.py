@@ -13,6 +13,7 @@ from importlib import import_module
 
 import click
 
+from pegel.runtime import entry_points
 from pegel_tools.cli.shared.early_sigterm import exit_on_sigterm
 from pegel_tools.cli.shared.group import OpenGroup
 
@@ -20,6 +21,7 @@ GROUP = "pegel.commands"
 # The module of each built-in command. Finding an entry point would delay every start.
 BUILT_IN = {
     "topics": "pegel_tools.cli.topics.command",
+    "produce": "pegel_tools.cli.records.produce",
     "consume": "pegel_tools.cli.records.consume",
     "groups": "pegel_tools.cli.groups.command",
     "cluster": "pegel_tools.cli.cluster.command",
@@ -30,8 +32,9 @@ BUILT_IN = {
     "certificates": "pegel_tools.cli.access.certificates",
     "explain": "pegel_tools.cli.monitoring.explain",
     "exporter": "pegel_tools.cli.monitoring.exporter",
-    "down": "pegel_deploy.local_cluster.down",
 }
+# An add-on may replace these commands by ones that have more options.
+EXTENDED_GROUP, _EXTENSIBLE = "pegel.extended_commands", {"consume", "produce", "up"}
 # Listed in this order; other installed commands follow by name.
 _ORDER = (
     "up",
@@ -76,7 +79,9 @@ class _Commands(OpenGroup):
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         name = _ALIASES.get(cmd_name, cmd_name)
-        if name in BUILT_IN:
+        if name in _EXTENSIBLE and name in entry_points.names(EXTENDED_GROUP):
+            self.add_command(entry_points.load(EXTENDED_GROUP, name))
+        elif name in BUILT_IN:
             self.add_command(getattr(import_module(BUILT_IN[name]), name))
         return super().get_command(ctx, name)
 
@@ -182,6 +187,8 @@ def main() -> None:
             stream.reconfigure(errors="backslashreplace")
     try:
         pegel.main(standalone_mode=True)
+    except entry_points.InstallationError as error:
+        sys.exit(f"pegel: {error}")
     except BrokenPipeError:
         # The reader of our output has seen enough: that is not an error (``pegel consume … |
         # head``).

@@ -8,7 +8,7 @@ from pegel.admin.admin import Admin
 from pegel.admin.types import OPEN_STATES
 from pegel.client import AsyncClient
 from pegel.text.plurals import counted
-from pegel_tools.health.collecting.addon_checks import FEATURE_CHECKS
+from pegel_tools.health.collecting.extensions import feature_checks
 from pegel_tools.health.collecting.groups_in_use import groups_in_use
 from pegel_tools.health.collecting.listings import listed_transactions
 
@@ -44,7 +44,7 @@ _IN_THE_WAY: Mapping[str, Callable[[Admin, float], Awaitable[str]]] = {
 
 async def check_downgrade(client: AsyncClient, feature: str, timeout: float, level: int = 0) -> str:
     """What would be lost with this lower level of a feature, and how to avoid it; "": nothing."""
-    for check in FEATURE_CHECKS:
+    for check in feature_checks():
         if check.feature == feature:
             return await check.check_downgrade(client, level, timeout)
     ask = _IN_THE_WAY.get(feature)

@@ -6,8 +6,10 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
+from pegel_broker.handlers.services import BrokerService
 
-class CommitGate:
+
+class CommitGate(BrokerService):
     """Each pause ends by itself, so a backup that is killed cannot block producers.
 
     Attributes:

@@ -7,6 +7,7 @@ from pegel.protocol.messages.pause_commits import (
     PauseCommitsRequest,
     PauseCommitsResponse,
 )
+from pegel_addons.backups.broker.commit_gate import CommitGate
 from pegel_broker.coordinator.transaction.states import State
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.request import Request
@@ -14,8 +15,8 @@ from pegel_broker.handlers.request import Request
 
 @handles(PauseCommitsRequest)
 async def pause_commits(request: Request[PauseCommitsRequest]) -> PauseCommitsResponse:
-    message, coordinators = request.message, request.broker.coordinators
-    gate, runtime = coordinators.commit_gate, coordinators.transactions
+    message, broker = request.message, request.broker
+    gate, runtime = broker.service(CommitGate), broker.coordinators.transactions
     gate.pause(message.pause_id, min(max(message.duration_ms, 0), PAUSE_MS_MAX) / 1000)
     tables = (runtime.machine(n).known for n in runtime.partitions() if not runtime.check(n))
     prepared = sum(

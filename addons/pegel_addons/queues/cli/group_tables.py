@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 
 
 class ShareGroupView:
-    type = "share"
-
     def describe_lag(self, records: int) -> str:
         return f"{counted(records, 'job')} left"
 

@@ -16,6 +16,27 @@ _TIMES = {"ms": 0.001, "seconds": 1, "minutes": 60, "hours": 3600}
 _BARE_NUMBER = re.compile(r"[-+\d.,_ eE]+")
 # Not with three zeros, which may be thousands.
 _WHOLE = re.compile(r"([-+]?[0-9]{1,19})\.0{0,2}")
+_WITH_UNIT = re.compile(r"[-+]?[0-9][0-9.,]*\s*[a-zA-Z].*")
+_TIME = "a time such as 500ms, 90s, 30m, 12h or 7d"
+_FORMS = {
+    "bytes": "a size such as 500KB, 10GB or 1GiB",
+    "ms": _TIME,
+    **{unit: f"{_TIME}, in whole {unit}" for unit in ("seconds", "minutes", "hours")},
+}
+
+
+def plain_number(key: str, value: str) -> str:
+    """Convert ``7d`` or ``10GB`` to the unit with which ``key`` ends; leave other values alone.
+
+    Raises:
+        ValueError: the value has a unit that is unknown, ambiguous, or of another kind.
+    """
+    if (number := without_unit(key, value)) is not None:
+        return str(number)
+    form = _FORMS.get(key.rpartition(".")[2])
+    if form is not None and _WITH_UNIT.fullmatch(value):
+        raise ValueError(f"{key} cannot be {value:.80}: write a whole number, or {form}")
+    return value
 
 
 def without_unit(key: str, value: str) -> int | None:

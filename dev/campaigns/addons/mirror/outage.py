@@ -1,4 +1,4 @@
-"""Two sites write and mirror each other over a bad link: ``python -m dev.campaigns.addons.mirror.outage``.
+"""Two sites write and mirror each other over a bad link.
 
 Each site is a network namespace with three brokers; the mirror runs at the edge, for both
 directions. Brokers and the mirror are killed at random, and then the link is down. Afterwards each

@@ -1,4 +1,4 @@
-"""A backlog of large records crosses a very slow link: ``python -m dev.campaigns.addons.mirror.slow``.
+"""A backlog of large records crosses a very slow link.
 
 An edge site and a centre are network namespaces with one broker each. All records must arrive once
 and in order, and a small record that is written meanwhile must not wait for the whole backlog.

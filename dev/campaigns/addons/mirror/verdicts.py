@@ -1,4 +1,4 @@
-"""Whether the mirror and backups tell the truth: ``python -m dev.campaigns.addons.mirror.verdicts``.
+"""Whether the mirror and backups tell the truth.
 
 In simulated time, random ordinary things happen to both clusters, while the mirror runs or is dead.
 After each, an ordinary consumer reads both sides. If they differ, `status`, `check` and `switch`

@@ -24,7 +24,7 @@ from tests.addons.backups.cli.cluster import (
 COMMIT = COMMITS["0.4.0.dev1"]
 PROGRAM = """
 import sys
-from pegel_addons.backups.cli import command
+from pegel_tools.addons.backups import command
 assert command.__file__.startswith(sys.argv[1])
 command.backup(sys.argv[2:])
 """

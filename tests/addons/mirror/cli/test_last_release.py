@@ -17,8 +17,12 @@ from pegel_bench.chaos.releases import Release, missing
 # The installed entry points name today's modules, so the commands are called directly.
 PROGRAM = """
 import sys
-from pegel_addons.backups.cli.command import backup
-from pegel_addons.mirror.cli.command import mirror
+try:
+    from pegel_tools.addons.backups.command import backup
+    from pegel_tools.addons.mirror.command import mirror
+except ImportError:
+    from pegel_addons.backups.cli.command import backup
+    from pegel_addons.mirror.cli.command import mirror
 {"backup": backup, "mirror": mirror}[sys.argv[1]](sys.argv[2:])
 """
 

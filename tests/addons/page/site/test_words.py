@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 
 import pegel_addons.page.site
+import pegel_tools
 
 ASSETS = Path(pegel_addons.page.site.__file__).parent / "assets"
 # What the English page takes from the server.
@@ -24,8 +25,8 @@ def test_both_languages_have_the_same_words() -> None:
 
 def test_problems_are_translated_by_the_kinds_that_the_verdict_has() -> None:
     """A kind that was renamed would silently be told in English."""
-    operations = ASSETS.parents[2]
-    told = "".join(path.read_text() for path in operations.rglob("*.py"))
+    packages = ASSETS.parents[2], Path(pegel_tools.__file__).parent
+    told = "".join(path.read_text() for package in packages for path in package.rglob("*.py"))
     text = (ASSETS / "words" / "zh-hant.js").read_text()
     kinds = set(re.findall(r'^  "(?:problem|next|headline)\.([^"]+)":', text, re.MULTILINE))
     assert {"no leader", "broker down", "undecided"} <= kinds

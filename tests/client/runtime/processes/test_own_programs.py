@@ -21,6 +21,6 @@ def test_a_file_in_the_current_folder_does_not_replace_a_module(tmp_path):
 
 def test_no_module_starts_a_program_of_its_own_in_another_way():
     plain = re.compile(r'sys\.executable,\s*"-m",\s*(?!"venv")\S')
-    packages = ("client", "tools", "controller", "broker", "bench", "deploy")
+    packages = ("client", "tools", "controller", "broker", "bench", "deploy", "addons")
     sources = [path for package in packages for path in (ROOT / package).rglob("*.py")]
     assert [path.name for path in sources if plain.search(path.read_text())] == []

@@ -12,7 +12,6 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from pegel.testing.suite.kafka import Kafka
 
 import pegel
 from dev.campaigns.addons.queues.campaign import play
@@ -20,6 +19,7 @@ from dev.campaigns.addons.queues.guide import survive_outage
 from dev.campaigns.addons.queues.judge import STILL_RUNNING, memory_problems, overlaps, problems
 from dev.campaigns.runner import ROOT
 from dev.support.processes import WAIT
+from pegel.testing.suite.kafka import Kafka
 from pegel_addons.queues.cli.work_command import work
 
 pytestmark = pytest.mark.ci

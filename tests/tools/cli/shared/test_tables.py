@@ -76,7 +76,7 @@ def test_each_part_names_the_partition(capsys, monkeypatch):
 def test_every_command_leaves_the_layout_of_its_tables_to_one_function():
     """So the tests above hold for all of them; rich alone would cut numbers."""
     root = Path(__file__).parents[4]
-    folders = ("client", "tools", "controller", "broker", "bench", "deploy")
+    folders = ("client", "tools", "controller", "broker", "bench", "deploy", "addons")
     sources = [path for folder in folders for path in (root / folder).rglob("*.py")]
     users = [path.name for path in sources if "rich.table" in path.read_text(encoding="utf-8")]
     assert users == ["tables.py", "glance.py"]  # the second draws the bars of `pegel bench`

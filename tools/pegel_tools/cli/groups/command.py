@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Protocol, Unpack
 import click
 
 from pegel.monitoring.lag import total_lag
+from pegel.runtime import entry_points
 from pegel.text.plurals import counted
-from pegel_addons.queues.cli.group_tables import ShareGroupView
 from pegel_tools.cli.groups import offset_reset
 from pegel_tools.cli.groups.dead_members import despite_dead_members
 from pegel_tools.cli.groups.delete_offsets import delete_offsets
@@ -48,6 +48,7 @@ _STATES = (
     "Assigning",
     "Reconciling",
 )
+_VIEWS = "pegel.group_views"
 _COLORS = {"Stable": "green", "Empty": "yellow", "Dead": "red"}
 _HINTS = {
     "wait --max-wait": "--timeout is the time limit.",
@@ -63,20 +64,18 @@ _topic_filter = partial(
 
 
 class _GroupView(Protocol):
-    """How an add-on shows the groups whose ``type`` this is."""
-
-    type: str
+    """How an add-on shows groups. Its entry point is named after their type."""
 
     def describe_lag(self, records: int) -> str: ...
     def print_tables(self, group: GroupDescription, lags: Sequence[PartitionLag]) -> None: ...
     def partition_document(self, lag: PartitionLag) -> Mapping[str, object]: ...
 
 
-_VIEWS: list[_GroupView] = [ShareGroupView()]
-
-
 def _view_of(group: GroupDescription) -> _GroupView | None:
-    return next((view for view in _VIEWS if view.type == group.type), None)
+    if group.type not in entry_points.names(_VIEWS):
+        return None
+    view: _GroupView = entry_points.load(_VIEWS, group.type)()
+    return view
 
 
 def _known_states(

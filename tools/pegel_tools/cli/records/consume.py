@@ -17,7 +17,6 @@ import click
 
 from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.text.plurals import counted
-from pegel_addons.registry.cli.decoding import add_decoder_option
 from pegel_tools.cli.records.consume_limits import Limits, written_ends
 from pegel_tools.cli.records.csv_output import csv_heading
 from pegel_tools.cli.records.garbage import collect_less_often
@@ -287,9 +286,6 @@ def consume(
         echo("pegel: reading started at the end; --from-beginning prints all records", err=True)
     if is_short and max_records is not None:
         fail(f"only {limits.taken} of {counted(max_records, 'record')} came")
-
-
-add_decoder_option(consume)
 
 
 def _check_start(

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import cached_property
-from importlib.metadata import EntryPoint, entry_points
 from sys import maxsize
 from typing import Any
 
 import click
 from click.core import ParameterSource
 
+from pegel.runtime import entry_points
 from pegel_tools.cli.shared import help_layout
 
 
@@ -139,27 +138,17 @@ class Group(click.Group):
 
 
 class OpenGroup(Group):
-    """Also has the commands in ``entry_point_group``, and imports each only when it is used.
-
-    Which of them exist depends on the installed packages.
-    """
+    """Also has the commands in ``entry_point_group``, and imports each only when it is used."""
 
     def __init__(self, *args: Any, entry_point_group: str, **attributes: Any) -> None:
         super().__init__(*args, **attributes)
         self._entry_point_group = entry_point_group
 
-    @cached_property
-    def _found(self) -> dict[str, EntryPoint]:
-        """Cached, because it reads the metadata of every installed distribution."""
-        return {point.name: point for point in entry_points(group=self._entry_point_group)}
-
     def list_commands(self, ctx: click.Context) -> list[str]:
-        return sorted({*super().list_commands(ctx), *self._found})
+        return sorted({*super().list_commands(ctx), *entry_points.names(self._entry_point_group)})
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         command = super().get_command(ctx, cmd_name)
-        if command is None and cmd_name in self._found:
-            command = self._found[cmd_name].load()
-            assert isinstance(command, click.Command)
-            return _laid_out(command)
+        if command is None and cmd_name in entry_points.names(self._entry_point_group):
+            return _laid_out(entry_points.load(self._entry_point_group, cmd_name))
         return command

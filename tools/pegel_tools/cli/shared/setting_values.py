@@ -4,30 +4,8 @@ from __future__ import annotations
 
 import re
 
-from pegel.text.parsing.settings import is_retention_in_seconds, without_unit
+from pegel.text.parsing.settings import is_retention_in_seconds, plain_number
 from pegel_tools.cli.shared.times import show_seconds
-
-_WITH_UNIT = re.compile(r"[-+]?[0-9][0-9.,]*\s*[a-zA-Z].*")
-_TIME = "a time such as 500ms, 90s, 30m, 12h or 7d"
-_FORMS = {
-    "bytes": "a size such as 500KB, 10GB or 1GiB",
-    "ms": _TIME,
-    **{unit: f"{_TIME}, in whole {unit}" for unit in ("seconds", "minutes", "hours")},
-}
-
-
-def plain_number(key: str, value: str) -> str:
-    """Convert ``7d`` or ``10GB`` to the unit with which ``key`` ends; leave other values alone.
-
-    Raises:
-        ValueError: the value has a unit that is unknown, ambiguous, or of another kind.
-    """
-    if (number := without_unit(key, value)) is not None:
-        return str(number)
-    form = _FORMS.get(key.rpartition(".")[2])
-    if form is not None and _WITH_UNIT.fullmatch(value):
-        raise ValueError(f"{key} cannot be {value:.80}: write a whole number, or {form}")
-    return value
 
 
 def brokers_value(key: str, value: str) -> str:

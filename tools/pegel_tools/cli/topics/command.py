@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Unpack
 import click
 
 from pegel.text.plurals import counted
-from pegel_addons.queues.cli.dead_letters.command import dead_letters
 from pegel_tools.cli.cluster.balance import (
     change_replication,
     concurrent_option,
@@ -23,7 +22,7 @@ from pegel_tools.cli.shared.configs import (
     parse_changes,
     show_configs,
 )
-from pegel_tools.cli.shared.group import Group
+from pegel_tools.cli.shared.group import OpenGroup
 from pegel_tools.cli.shared.login import as_seen
 from pegel_tools.cli.shared.options import (
     cluster_options,
@@ -99,7 +98,7 @@ _HINTS = {
 }
 
 
-@click.group(cls=Group, hints=_HINTS)
+@click.group(cls=OpenGroup, entry_point_group="pegel.commands.topics", hints=_HINTS)
 def topics() -> None:
     """Create, inspect and change topics.
 
@@ -119,7 +118,6 @@ topics.add_command(apply)
 topics.add_command(move)
 topics.add_command(trim)
 topics.add_command(check)
-topics.add_command(dead_letters)
 
 
 @topics.command("list")

@@ -25,9 +25,8 @@ from pegel.errors import (
 from pegel.protocol.partitioning import partition_for
 from pegel.runtime.scheduling.turns import completed
 from pegel.text.plurals import no_partition
-from pegel_tools.health.collecting.addon_checks import GROUP_DIAGNOSES
 from pegel_tools.health.collecting.collector import collect
-from pegel_tools.health.collecting.extensions import GroupDiagnosis
+from pegel_tools.health.collecting.extensions import GroupDiagnosis, group_diagnoses
 from pegel_tools.health.collecting.fenced import fenced_but_running
 from pegel_tools.health.collecting.gaps import Gaps
 from pegel_tools.health.collecting.optional_apis import if_supported
@@ -172,14 +171,14 @@ async def diagnose_group(
         group = await admin.describe_group(name, timeout=timeout)
     except GroupNotFoundError as error:
         text = f"{error}. No member has ever joined it, or it was deleted"
-        for diagnosis in GROUP_DIAGNOSES:
+        for diagnosis in group_diagnoses():
             with suppress(PegelError):
                 if why := await diagnosis.why_not_found(client, timeout):
                     text = f"{text}. If it is a {diagnosis.type} group: {why}"
         raise GroupNotFoundError(text) from None
     except PegelError as error:
         raise await _why_unavailable(client, name, error, timeout / 3) from None
-    own = next((one for one in GROUP_DIAGNOSES if one.type == group.type), None)
+    own = next((one for one in group_diagnoses() if one.type == group.type), None)
     try:
         lags = await admin.group_lag(name, seconds=True, timeout=timeout)
     except PegelError as error:

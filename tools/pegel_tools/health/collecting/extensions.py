@@ -1,4 +1,4 @@
-"""The interfaces through which add-ons take part in diagnoses; ``addon_checks`` lists them."""
+"""The interfaces through which add-ons take part in diagnoses, and the installed ones."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from pegel.admin.types import (
     TopicDescription,
 )
 from pegel.client import AsyncClient
+from pegel.runtime import entry_points
 from pegel.types import TopicPartition
 from pegel_tools.health.collecting.gaps import Gaps
 from pegel_tools.health.judging.problem import Problem
@@ -52,3 +53,15 @@ class FeatureCheck(Protocol):
 
     async def check_downgrade(self, client: AsyncClient, level: int, timeout: float) -> str:
         """What would be lost with this level, and how to avoid it; empty if nothing would."""
+
+
+def topic_checks() -> list[TopicCheck]:
+    return entry_points.load_all("pegel.health.topics")
+
+
+def group_diagnoses() -> list[GroupDiagnosis]:
+    return [new() for new in entry_points.load_all("pegel.health.groups")]
+
+
+def feature_checks() -> list[FeatureCheck]:
+    return [new() for new in entry_points.load_all("pegel.health.features")]

@@ -31,7 +31,7 @@ from pegel.errors import (
 )
 from pegel.protocol.errors import ErrorCode
 from pegel.types import TopicPartition
-from pegel_tools.health.collecting.addon_checks import TOPIC_CHECKS
+from pegel_tools.health.collecting.extensions import topic_checks
 from pegel_tools.health.collecting.gaps import Gaps
 from pegel_tools.health.collecting.listings import listed_groups
 from pegel_tools.health.collecting.optional_apis import if_supported, is_unsupported
@@ -246,7 +246,7 @@ async def read_minimum(
 async def find_addon_problems(
     client: AsyncClient, topics: Sequence[TopicDescription], timeout: float, gaps: Gaps
 ) -> list[Problem]:
-    return [one for check in TOPIC_CHECKS for one in await check(client, topics, timeout, gaps)]
+    return [one for check in topic_checks() for one in await check(client, topics, timeout, gaps)]
 
 
 async def held_back(

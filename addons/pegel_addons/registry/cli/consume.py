@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from pegel_addons.registry.cli.option import schema_registry_option, schemas_at
+from pegel_tools.cli.records.consume import consume as plain
 from pegel_tools.cli.shared.output import echo
 
 if TYPE_CHECKING:
@@ -16,16 +17,12 @@ if TYPE_CHECKING:
     from pegel.types import ConsumerBatch
 
 
-def add_decoder_option(command: click.Command) -> None:
-    """With ``--schema-registry``, the command's function gets a ``decoder``."""
-    plain = command.callback
-    assert plain is not None
-
-    def run(schema_registry: str | None, **options: object) -> None:
-        schemas = schemas_at(schema_registry)
-        plain(**options, decoder=None if schemas is None else _Decoder(schemas))
-
-    schema_registry_option(command).callback = run
+@click.command(params=list(plain.params), help=plain.help)
+@schema_registry_option
+def consume(schema_registry: str | None, **options: Any) -> None:
+    assert plain.callback is not None
+    schemas = schemas_at(schema_registry)
+    plain.callback(**options, decoder=None if schemas is None else _Decoder(schemas))
 
 
 class _Decoder:

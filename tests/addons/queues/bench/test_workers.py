@@ -18,8 +18,9 @@ from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import share_acknowledge as a
 from pegel.protocol.messages import share_fetch as f
 from pegel.queues.job import Outcome
+from pegel_addons.queues.bench.workers import LIMIT, QueueWorkers
 from pegel_bench.chaos import share_group
-from pegel_bench.load.workers import LIMIT, GroupPosition, Workers
+from pegel_bench.load.workers import GroupPosition
 
 TOPIC_ID = uuid.UUID(int=1)
 PLACE = ("t", 0)
@@ -38,7 +39,7 @@ class Brokers:
         self._next: Any = None
         self.reachable = True
         self.before_answer: Callable[[], None] = lambda: None
-        self.workers = Workers(SimpleNamespace(_cluster=cluster), "t", 1, "g", "seed")  # type: ignore[arg-type]
+        self.workers = QueueWorkers(SimpleNamespace(_cluster=cluster), "t", 1, "g", "seed")  # type: ignore[arg-type]
         self._pool = cluster.pool
 
     async def _reach(self, _endpoint: object, _purpose: str, *, timeout: float) -> Any:
@@ -180,7 +181,7 @@ def test_a_worker_that_fails_is_told_even_if_others_do_the_jobs(
         async def standing(self) -> GroupPosition:
             return GroupPosition(0.0, {PLACE: 10}, {PLACE: 10}, {PLACE: 0})
 
-    monkeypatch.setattr(share_group, "Workers", Failing)
+    monkeypatch.setattr(share_group, "new_workers", Failing)
     monkeypatch.setattr(pegel, "AsyncClient", lambda *_, **_options: contextlib.nullcontext())
     round_of_jobs = share_group.ShareGroupLoad("", "t", 1, "seed")
     round_of_jobs.start()

@@ -1,0 +1,58 @@
+"""Finds the parts that higher packages plug in, among the entry points in ``pyproject.toml``.
+
+Only Pegel's own distribution is read. Searching all installed distributions would delay every
+start, and would let any of them add code to a node.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from importlib.metadata import EntryPoint
+
+REINSTALL = "install Pegel again (in a checkout: `make install`)"
+
+
+class InstallationError(ImportError):
+    """The installed entry points are missing, or do not match the source."""
+
+
+@cache
+def declared() -> dict[str, dict[str, EntryPoint]]:
+    """Return the entry points by group and name. Raises InstallationError."""
+    # This import takes a tenth of a command's time, and many commands need no entry point.
+    from importlib.metadata import PackageNotFoundError, distribution
+
+    try:
+        points = distribution("pegel").entry_points
+    except PackageNotFoundError:
+        raise InstallationError(f"Pegel's package metadata is missing: {REINSTALL}") from None
+    groups: dict[str, dict[str, EntryPoint]] = {}
+    for point in points:
+        groups.setdefault(point.group, {})[point.name] = point
+    return groups
+
+
+def names(group: str) -> list[str]:
+    """Return the sorted names in a group, without importing anything that they name."""
+    return sorted(declared().get(group, ()))
+
+
+def load(group: str, name: str) -> Any:
+    """Import and return what an entry point names. Raises InstallationError."""
+    if name not in names(group):
+        raise InstallationError(f"the entry point {name!r} of {group} is missing: {REINSTALL}")
+    point = declared()[group][name]
+    try:
+        return point.load()
+    except ModuleNotFoundError as error:
+        if not f"{point.module}.".startswith(f"{error.name}."):
+            raise  # the module exists, but one of its imports has failed
+        raise InstallationError(f"the module {point.module} is missing: {REINSTALL}") from None
+
+
+def load_all(group: str) -> list[Any]:
+    """Import and return all that a group names. Raises InstallationError."""
+    return [load(group, name) for name in names(group)]
