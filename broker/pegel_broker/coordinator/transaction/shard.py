@@ -3,8 +3,9 @@
 A transaction ends in two steps. *Prepare* is the decision: once that record is committed nothing
 can change it, and the next coordinator continues with it. Then the leaders of all partitions write
 a marker. *Complete* is stored with the markers' receipts, and allows the next transaction to begin.
+If that transaction is already waiting, its first record shares the write, and so the sync.
 
-Only one record per transactional id is in progress at a time. Other requests wait for a short time,
+Only one write per transactional id is in progress at a time. Other requests wait for a short time,
 and then get CONCURRENT_TRANSACTIONS, after which clients retry. Kafka returns that error
 immediately.
 """
@@ -49,6 +50,9 @@ WAIT_TIMEOUT = 1.0
 # At most this many requests may wait for one transactional id. Further requests fail, and their
 # clients have to retry.
 MAX_WAITING = 16
+# The most receipts and new partitions in a write that two transactions share. A larger write might
+# not fit into a batch, which would fail the second transaction.
+SHARED_WRITE_MAX = 200
 # Seconds until the coordinator retries a write that no client has requested, such as the completion
 # of a transaction.
 RETRY = 0.25
@@ -131,6 +135,20 @@ class _Waiting(NamedTuple):
     ask: Callable[[Moment, Effects], None]
     refuse: _Refuse
     join: _Join | None = None
+
+
+def _leading_joins(waiting: Sequence[_Waiting]) -> tuple[_Join | None, tuple[Handle, ...]]:
+    """Merge the first requests, as far as they add partitions for the same producer."""
+    if not waiting or (first := waiting[0].join) is None:
+        return None, ()
+    handles: list[Handle] = []
+    partitions: set[TopicPartition] = set()
+    for asked in waiting:
+        if asked.join is None or asked.join[:2] != first[:2]:
+            break
+        handles.append(asked.handle)
+        partitions |= asked.join.partitions
+    return first._replace(partitions=frozenset(partitions)), tuple(handles)
 
 
 def _plain(error: ErrorCode) -> object:
@@ -506,11 +524,23 @@ class TransactionShard:
     def _complete(self, now: Moment, transactional_id: str, effects: Effects) -> None:
         self._unmarked.pop(transactional_id, None)
         receipts = self.receipts.next_write(transactional_id, now.wall_ms)
-        if self.receipts.fits_one_write(transactional_id):
-            completed = self.known[transactional_id].completed(now.wall_ms)
-            self._write(transactional_id, completed, effects, receipts=receipts)
-        else:
+        if not self.receipts.fits_one_write(transactional_id):
             effects.write(receipts, _Receipts(transactional_id))
+            return
+        completed = self.known[transactional_id].completed(now.wall_ms)
+        waiting = self._waiting.get(transactional_id, [])
+        join, handles = _leading_joins(waiting)
+        if (
+            join is None
+            or len(receipts) + len(join.partitions) > SHARED_WRITE_MAX
+            or check_producer(completed, join.producer)
+        ):
+            self._write(transactional_id, completed, effects, before=receipts)
+            return
+        del waiting[: len(handles)]
+        before = [*receipts, write_record(transactional_id, completed, self._level())]
+        joined = completed.joined(join.partitions, join.version, now.wall_ms)
+        self._write(transactional_id, joined, effects, handles, ErrorCode.NONE, before)
 
     # -- time
 
@@ -619,16 +649,12 @@ class TransactionShard:
         self, now: Moment, transactional_id: str, waiting: list[_Waiting], effects: Effects
     ) -> None:
         """Handle the next request. Consecutive requests that add partitions share one record."""
-        first = waiting.pop(0)
-        if first.join is None:
-            first.ask(now, effects)
-            return
-        handles, partitions = [first.handle], set(first.join.partitions)
-        while waiting and waiting[0].join is not None and waiting[0].join[:2] == first.join[:2]:
-            partitions |= waiting[0].join.partitions
-            handles.append(waiting.pop(0).handle)
-        join = first.join._replace(partitions=frozenset(partitions))
-        self._join(now, transactional_id, join, tuple(handles), effects)
+        join, handles = _leading_joins(waiting)
+        if join is None:
+            waiting.pop(0).ask(now, effects)
+        else:
+            del waiting[: len(handles)]
+            self._join(now, transactional_id, join, handles, effects)
 
     def _follow_up(self, now: Moment, transactional_id: str, effects: Effects) -> None:
         """Update the transaction's timeout. If the transaction is prepared, go on to finish it."""
@@ -667,9 +693,9 @@ class TransactionShard:
         effects: Effects,
         handles: tuple[Handle, ...] = (),
         answer: object = None,
-        receipts: Sequence[Record] = (),
+        before: Sequence[Record] = (),
     ) -> None:
         assert transactional_id not in self._writing
         self._writing.add(transactional_id)
         record = write_record(transactional_id, after, self._level())
-        effects.write([*receipts, record], _Change(transactional_id, handles, answer))
+        effects.write([*before, record], _Change(transactional_id, handles, answer))

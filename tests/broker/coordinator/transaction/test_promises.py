@@ -94,3 +94,45 @@ def test_losing_the_lease_briefly_leaves_no_transaction_open() -> None:
     coordinator.hold = False
     coordinator.advance(1.0)
     assert state(coordinator) is State.COMPLETE_ABORT
+
+
+def waiting_for_markers() -> tuple[Coordinator, ProducerIdAndEpoch]:
+    """Return a coordinator that holds all writes after a commit, and the producer's next epoch."""
+    coordinator = Coordinator(hold_markers=True)
+    answer = coordinator.end(coordinator.begin("a0")).answer
+    coordinator.hold = True
+    return coordinator, ProducerIdAndEpoch(answer.producer_id, answer.producer_epoch)
+
+
+def test_the_next_transaction_begins_in_the_write_that_completes_the_previous_one() -> None:
+    coordinator, producer = waiting_for_markers()
+    calls = [coordinator.add(producer, "a1"), coordinator.add(producer, "b0")]
+    assert coordinator.held == []
+    coordinator.mark()
+    assert [call.answer for call in calls] == [None, None]
+    coordinator.commit()
+    assert [call.answer for call in calls] == [ErrorCode.NONE] * 2
+    coordinator.move()
+    assert coordinator.shard.known["t"].partitions == partitions(["a1", "b0"])
+    coordinator.hold = False
+    coordinator.advance(61.0)
+    assert state(coordinator) is State.PREPARE_ABORT
+
+
+def test_a_refused_shared_write_still_lets_the_previous_transaction_complete() -> None:
+    coordinator, producer = waiting_for_markers()
+    adding = coordinator.add(producer, "a1")
+    coordinator.mark()
+    coordinator.refuse()
+    assert adding.answer == ErrorCode.COORDINATOR_NOT_AVAILABLE
+    coordinator.advance(1.0)
+    coordinator.commit()
+    assert state(coordinator) is State.COMPLETE_COMMIT
+
+
+def test_a_former_epoch_begins_no_transaction_in_the_shared_write() -> None:
+    coordinator, producer = waiting_for_markers()
+    late = coordinator.add(producer._replace(producer_epoch=producer.producer_epoch - 1), "a1")
+    coordinator.mark()
+    coordinator.commit()
+    assert (late.answer, state(coordinator)) == (ErrorCode.PRODUCER_FENCED, State.COMPLETE_COMMIT)
