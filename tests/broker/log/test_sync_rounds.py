@@ -128,6 +128,19 @@ async def test_a_further_append_syncs_only_the_journal():
     assert [path for call, path in calls if call in FLUSHES] == ["/data/journal.a"]
 
 
+async def test_the_first_append_waits_neither_for_the_epochs_nor_for_the_journal_to_grow():
+    harness = Harness()
+    manager = await harness.manager(SYNCED)
+    log, calls = manager.create("t", 0, TOPIC_ID), []
+    harness.disk.fault = lambda *call: calls.append(call)
+    log.epochs.assign(0, 0)  # as a leader does before its first record
+    await until_idle(manager)
+    await append_to_each([log])
+    synced = [path.rpartition("/")[2] for call, path in calls if call in FLUSHES]
+    assert synced.index("partition.metadata") < synced.index("leader-epoch-checkpoint.tmp")
+    assert synced.count("journal.a") == 1
+
+
 async def test_the_id_of_a_new_log_is_written_only_once():
     harness = Harness()
     manager = await harness.manager()

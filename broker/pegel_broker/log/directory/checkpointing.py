@@ -335,7 +335,8 @@ class DirectoryCheckpoints:
         Logs whose directory does not exist yet are skipped.
         """
         contents: list[Callable[[Callable[[None], None] | None], None]] = []
-        for marked in (self._dirty_epochs, self._dirty_ids):
+        # The ids come first, because a log's first write waits for its id.
+        for marked in (self._dirty_ids, self._dirty_epochs):
             taken: list[LogState] = []
             for log in marked:
                 if len(contents) >= most:

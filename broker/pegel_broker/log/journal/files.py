@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import closing
+from functools import partial
 
 from pegel.runtime.disks.disk import Disk, File
 from pegel_broker.log.checkpoint_files import (
@@ -17,6 +18,7 @@ from pegel_broker.log.checkpoint_files import (
     without_journal_mark,
 )
 from pegel_broker.log.journal.format import BLOCK, Lap, decode_head, encode_head
+from pegel_broker.log.phases import replace_file, run_all
 from pegel_broker.log.segments.segment import remove_leftover
 
 # The size of a new file: its head, and the block that follows its last round.
@@ -41,14 +43,19 @@ class JournalFiles:
         self._open: list[File] = []
         self._sizes = [EMPTY_BYTES, EMPTY_BYTES]
 
-    def create(self, laps: Sequence[Lap]) -> None:
-        """Create and open the files, unless that has been done."""
+    def create(self, laps: Sequence[Lap], sizes: Mapping[int, int]) -> None:
+        """Create and open the files, unless that has been done.
+
+        ``sizes`` has the bytes of the files, by their numbers, that would otherwise grow at once.
+        """
         if self._open:
             return
         disk = self._disk
         paths = [f"{self._path}/{name}" for name in JOURNAL_FILES]
-        for path, lap in zip(paths, laps, strict=True):
-            disk.write_file(path, encode_head(lap).ljust(EMPTY_BYTES, b"\0"))
+        self._sizes = [sizes.get(number, EMPTY_BYTES) for number in range(len(paths))]
+        sized = zip(laps, self._sizes, strict=True)
+        contents = [encode_head(lap).ljust(size, b"\0") for lap, size in sized]
+        run_all(disk, map(partial(replace_file, disk), paths, contents))
         _end_meta_properties_with(disk, self._path, JOURNAL_MARK)
         first = disk.open(paths[0])
         try:

@@ -274,7 +274,7 @@ class Journal:
         Unless ``size`` is 0, the file first grows to that size.
         """
         if size:
-            self._files.create(self._first_laps)
+            self._files.create(self._first_laps, {number: size})
             self._files.grow(number, size)
         began = self._now()
         expect_sync(len(blocks))
