@@ -415,3 +415,13 @@ async def test_a_key_is_deleted_by_an_empty_line_but_not_by_empty_input(data) ->
     assert code == (0 if data else 1)
     assert [decode_batch(batch[1]).values for batch in log.batches] == [[None]] * len(data)
     assert ("no tombstone was written" in err) == (not data)
+
+
+@pytest.mark.process
+async def test_an_empty_input_needs_its_topic_too() -> None:
+    async with fake_cluster() as cluster:
+        cluster.add_topic("orders")
+        assert (await pegel(cluster, "produce", "orders", stdin=b""))[0] == 0
+        code, _, err = await pegel(cluster, "produce", "order", stdin=b"")
+    assert code == 1
+    assert "there is no topic 'order'" in err

@@ -120,6 +120,9 @@ class ImportRun:
                 portions=self._portions,
             )
             await carry_out(job, lines, self._timeout, self._tell)
+            if not self.records:  # Without this, an empty input would hide a mistyped topic.
+                looking = self._producer._look_up(self._topic)
+                await self._within_timeout(looking, f"no broker has described {self._topic}")
             self._size += job.size
             self._job, self._finished = None, self._finished + 1
         if self._transactional_id is not None:
@@ -131,7 +134,7 @@ class ImportRun:
                 assert self._on_written is not None
                 self._on_written(records)
 
-    async def _within_timeout(self, step: Awaitable[None], failure: str) -> None:
+    async def _within_timeout(self, step: Awaitable[object], failure: str) -> None:
         try:
             async with time_limit(self._timeout):
                 await step
