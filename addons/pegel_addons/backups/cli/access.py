@@ -14,13 +14,20 @@ from pegel.protocol.messages.restore_credentials import (
 )
 from pegel.security.acl.rules import Operation, Pattern, Permission, Resource, Rule
 from pegel.security.scram import Mechanism
-from pegel_addons.backups.cli.format import BackupError, CredentialBackup, Moment, RuleBackup
+from pegel_addons.backups.cli.format import (
+    BackupError,
+    CredentialBackup,
+    Moment,
+    QuotaBackup,
+    RuleBackup,
+)
+from pegel_tools.copying.asking import each
 
 _CREDENTIALS_AT_ONCE = 100
 
 
 async def restore_quotas(client: AsyncClient, moment: Moment, timeout: float) -> None:
-    for quota in moment.quotas:
+    async def restore(quota: QuotaBackup) -> None:
         await client.admin.set_quota(
             quota.limits,
             user=quota.user,
@@ -28,6 +35,8 @@ async def restore_quotas(client: AsyncClient, moment: Moment, timeout: float) ->
             address=quota.address,
             timeout=timeout,
         )
+
+    await each(moment.quotas, restore)
 
 
 async def restore_rules(client: AsyncClient, rules: Sequence[RuleBackup], timeout: float) -> int:

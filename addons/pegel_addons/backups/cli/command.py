@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import sys
 import time
@@ -179,7 +180,7 @@ def create(
                 "repair"
             )
 
-    _run_with(store, work)
+    _run_with(store, work, "this backup is unfinished; the same command continues it")
 
 
 def _report_created(done: Created, *, as_json: bool) -> None:
@@ -334,7 +335,7 @@ def salvage(place: str, directories: tuple[Path, ...], everything: bool, as_json
         )
         report_salvaged(done, place, as_json=as_json)
 
-    _run_with(store, work)
+    _run_with(store, work, "this backup is unfinished; run the command again")
 
 
 @backup.command()
@@ -493,7 +494,7 @@ def restore(
         if checked.damaged:
             fail(damage_text(checked.damaged))
 
-    _run_with(store, work)
+    _run_with(store, work, "run the same command again to restore the backup")
 
 
 @backup.command()
@@ -591,10 +592,18 @@ def _noting_damage(store: Store) -> Iterator[None]:
         raise BackupError(f"{error}; {_after_damage(store, error.path)}") from None
 
 
-def _run_with(store: Store, work: Callable[[], Awaitable[None]]) -> None:
+def _run_with(store: Store, work: Callable[[], Awaitable[None]], advice: str) -> None:
+    """Run a command's work; ``advice`` says what to do after Ctrl-C."""
+
     async def noting() -> None:
         with _noting_damage(store):
-            await work()
+            try:
+                await work()
+            except asyncio.CancelledError:
+                if sys.stderr.isatty():
+                    show_progress("")
+                echo(f"interrupted: {advice}", err=True)
+                raise
 
     _with(store, lambda: run(noting()))
 

@@ -270,6 +270,8 @@ def _notes(topics: Sequence[TopicPlan], survey: Survey) -> Iterator[str]:
             f"{some(names)}: fewer replicas than in the backup, because the cluster has only "
             f"{counted(survey.brokers, 'broker')}"
         )
+    if replaced := [change for topic in pending for change in _replaced_settings(topic)]:
+        yield f"the backup replaces {some(replaced)}; to keep a setting, give it with --set"
     if names := [t.name for t in pending if not t.checked.topic.inherited]:
         yield (
             f"{some(names)}: this backup does not know the old brokers' defaults, such as their "
@@ -280,6 +282,16 @@ def _notes(topics: Sequence[TopicPlan], survey: Survey) -> Iterator[str]:
             f"{some(names)}: retention will soon delete the oldest restored records; "
             f"{_KEEP} keeps them"
         )
+
+
+def _replaced_settings(topic: TopicPlan) -> Iterator[str]:
+    """The settings that somebody has given an existing topic, and that get the backup's value."""
+    if topic.existing is None or topic.existing.settings.is_being_restored:
+        return
+    backed_up = {**topic.checked.topic.inherited, **topic.checked.topic.settings}
+    for key, value in topic.existing.settings.own.items():
+        if key in backed_up and value != topic.settings.get(key) == backed_up[key]:
+            yield f"{key}={value} of {topic.name}"
 
 
 def obstacles(plan: Plan, survey: Survey) -> Iterator[str]:

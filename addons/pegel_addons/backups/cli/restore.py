@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import compress
 from typing import NamedTuple, TypeVar
 
 from pegel.client import AsyncClient
@@ -44,13 +45,15 @@ from pegel_addons.backups.cli.stored import StoredPartition
 from pegel_addons.backups.cli.stores import Store
 from pegel_addons.backups.cli.survey import refusals_of_brokers, survey_cluster
 from pegel_addons.backups.cli.topics import open_topics, prepare_topics, trim
+from pegel_tools.copying.asking import each
 from pegel_tools.copying.pace import Pace, Progress
 from pegel_tools.copying.settings import Changes
 
 T = TypeVar("T")
 OnProgress = Callable[[Progress], None]
 
-_PARTITIONS_AT_ONCE = 4
+# Partitions that are written together share the brokers' syncs. Each takes a few MB of memory.
+_PARTITIONS_AT_ONCE = 16
 
 
 @dataclass(slots=True)
@@ -356,21 +359,26 @@ async def _restore_groups(
     def moved(tp: TopicPartition, offset: int) -> int:
         return checked.partitions[tp].target.moved(offset)
 
-    for group, offsets in checked.plan.groups.items():
+    async def commit(group: str) -> None:
         committed = {
             one.topic_partition: CommittedOffset(
                 moved(one.topic_partition, one.offset), metadata=one.metadata
             )
-            for one in offsets
+            for one in checked.plan.groups[group]
         }
         await client.admin.alter_group_offsets(group, committed, timeout=timeout)
-    left_out = []
-    for group, offsets in checked.plan.share_groups.items():
+
+    async def is_left_out(group: str) -> bool:
+        offsets = checked.plan.share_groups[group]
         starts = {one.topic_partition: moved(one.topic_partition, one.offset) for one in offsets}
         try:
             await set_start_offsets(client._cluster, group, starts, timeout)
         except PegelError as error:
             if error.code is not ErrorCode.UNSUPPORTED_VERSION:
                 raise
-            left_out.append(group)
-    return left_out
+            return True
+        return False
+
+    await each(checked.plan.groups, commit)
+    share_groups = checked.plan.share_groups
+    return list(compress(share_groups, await each(share_groups, is_left_out)))

@@ -24,6 +24,7 @@ from pegel.protocol.messages.describe_configs import (
 )
 from pegel.types import TopicPartition
 from pegel_addons.backups.cli.plan import TopicPlan
+from pegel_tools.copying.asking import each
 from pegel_tools.copying.settings import FENCING_LOCK, RESTORE_LOCK, Changes, difference
 
 _TOPIC = ConfigResourceType.TOPIC
@@ -31,15 +32,18 @@ _TOPIC = ConfigResourceType.TOPIC
 
 async def prepare_topics(client: AsyncClient, topics: Sequence[TopicPlan], timeout: float) -> None:
     """Give each its partitions, and the settings that it has while it is written."""
-    for topic in topics:
+
+    async def prepare(topic: TopicPlan) -> None:
         partitions = len(topic.checked.partitions)
         if topic.existing is None:
             await _create(client, topic, timeout)
-            continue
+            return
         changes = difference(topic.existing.settings.own, topic.meanwhile)
         await _alter(client, topic.name, changes, timeout)
         if len(topic.existing.ends) < partitions:
             await client.admin.grow_topic(topic.name, partitions, timeout=timeout)
+
+    await each(topics, prepare)
 
 
 async def _create(client: AsyncClient, topic: TopicPlan, timeout: float) -> None:
@@ -73,14 +77,19 @@ async def trim(client: AsyncClient, tp: TopicPartition, start: int, timeout: flo
 
 async def open_topics(client: AsyncClient, topics: Sequence[TopicPlan], timeout: float) -> None:
     """Give each its final settings. On return, no live broker rejects producers any more."""
-    for topic in topics:
+
+    async def open_one(topic: TopicPlan) -> None:
         await _alter(client, topic.name, difference(topic.meanwhile, topic.settings), timeout)
-    fenced = [topic.name for topic in topics if topic.meanwhile.get(FENCING_LOCK) == RESTORE_LOCK]
-    if fenced:
+
+    fenced = [topic for topic in topics if topic.meanwhile.get(FENCING_LOCK) == RESTORE_LOCK]
+    last = fenced[-1] if fenced else None
+    await each([topic for topic in topics if topic is not last], open_one)
+    if last is not None:
+        await open_one(last)
         for broker in list(client._cluster.metadata.view.brokers.values()):
             with suppress(ConnectionFailedError):  # it reads the metadata before it serves again
                 # Brokers apply changes in their order, so the last one stands for all.
-                await _until_open(client, broker, fenced[-1], timeout)
+                await _until_open(client, broker, last.name, timeout)
 
 
 async def _until_open(client: AsyncClient, broker: Endpoint, name: str, timeout: float) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import signal
 import stat
 import sys
 from pathlib import Path
@@ -95,3 +96,26 @@ def test_the_rate_limit_applies_on_average() -> None:
     assert pace.pause(10.6, 10) == 0.5  # 0.4 left from before / unused capacity does not accumulate
     assert pace.pause(20.0, 100) == 1.0  # what was not used is not saved up
     assert Pace(None).pause(0.0, 10**9) == 0.0
+
+
+@pytest.mark.ci
+@pytest.mark.process
+async def test_an_interrupted_backup_says_how_to_continue(tmp_path: Path) -> None:
+    connected = asyncio.Event()
+
+    async def stay_silent(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        connected.set()
+        await reader.read()
+        writer.close()
+
+    async with await asyncio.start_server(stay_silent, "127.0.0.1") as server:
+        bootstrap = "{}:{}".format(*server.sockets[0].getsockname())
+        command = "-m", "pegel", "backup", "create", str(tmp_path), "-b", bootstrap
+        process = await asyncio.create_subprocess_exec(
+            sys.executable, *command, stderr=asyncio.subprocess.PIPE
+        )
+        await connected.wait()
+        process.send_signal(signal.SIGTERM)
+        _, err = await process.communicate()
+    assert process.returncode == 1
+    assert b"interrupted: this backup is unfinished; the same command continues it" in err

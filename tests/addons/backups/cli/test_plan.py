@@ -60,6 +60,21 @@ def test_a_second_restore_keeps_the_settings_and_offsets_of_the_cluster():
     assert plan.groups == {"shipping": (IN_ORDERS,)}
 
 
+@pytest.mark.parametrize(
+    ("own", "asked", "is_named"),
+    [
+        ({"cleanup.policy": "delete"}, {}, True),
+        ({"cleanup.policy": "delete"}, {"cleanup.policy": "delete"}, False),
+        ({"cleanup.policy": "compact", "segment.ms": "5"}, {}, False),
+    ],
+)
+def test_a_setting_that_an_empty_topic_loses_is_named(own, asked, is_named):
+    empty = EMPTY_TOPIC._replace(settings=TopicSettings(own, {}))
+    survey = replace(CLUSTER, topics={"orders": empty})
+    notes = plan_restore(MOMENT, [CHECKED], survey, asked, is_whole=True, now_ms=2).notes
+    assert ["cleanup.policy=delete of orders" in note for note in notes] == [True] * is_named
+
+
 def test_a_new_topic_keeps_its_former_retention_and_is_fenced_meanwhile():
     (topic,) = planned(replace(CLUSTER, defaults=INHERITED | {"retention.ms": "5"})).topics
     assert topic.settings == OWN | {"retention.ms": "-1"}

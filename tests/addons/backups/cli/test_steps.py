@@ -1,5 +1,6 @@
 """What a restore asks of a cluster, and in which order, with a client that records its calls."""
 
+import asyncio
 from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import ANY, AsyncMock, Mock, call
@@ -173,6 +174,36 @@ async def test_a_copy_of_one_topic_changes_nothing_else(client):
         call.admin.delete_records({("copy", 0): 2}, timeout=TIMEOUT),
         call.admin.alter_config(TOPIC, "copy", {FENCING_LOCK: None}, timeout=TIMEOUT),
     ]
+
+
+async def test_many_topics_and_groups_take_as_many_rounds_as_one(client):
+    """Each round waits for a sync. A request that is made after a response begins a new one."""
+    rounds = [0]
+
+    async def respond(*_arguments, **_options):
+        own = rounds[-1] + 1
+        await asyncio.sleep(0)
+        rounds.append(own)
+
+    for method in "create_topic", "alter_config", "alter_group_offsets", "set_quota":
+        getattr(client.admin, method).side_effect = respond
+    client.set_start_offsets.side_effect = respond
+    [stored] = client.find_topics.return_value[1]
+    names = [f"t{number}" for number in range(20)]
+    topics = tuple(replace(stored.topic, name=name) for name in names)
+    offsets = {name: (GroupOffset(name, 0, 5, ""),) for name in names}
+    moment = replace(
+        MOMENT,
+        topics=topics,
+        groups=offsets,
+        share_groups=offsets,
+        quotas=MOMENT.quotas * 20,
+        group_settings={name: {"setting": "1"} for name in names},
+    )
+    client.find_topics.return_value = moment, [StoredTopic(t, stored.partitions) for t in topics]
+    await restore(client, "store", timeout=TIMEOUT)
+    assert len(rounds) == 1 + 6 * 20
+    assert max(rounds) == 7  # The last topic is opened after all others.
 
 
 async def test_a_limit_makes_it_pause(client, monkeypatch):
