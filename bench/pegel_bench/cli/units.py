@@ -8,7 +8,7 @@ import click
 
 from pegel.text.parsing.sizes import parse_size
 from pegel.text.parsing.times import parse_duration
-from pegel_tools.cli.shared.value_types import Number, Typed, WholeNumber
+from pegel_tools.cli.shared.value_types import Number, Typed, WholeNumber, is_bare_number
 
 
 class Seconds(Number):
@@ -17,9 +17,7 @@ class Seconds(Number):
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> float:
-        try:
-            float(value)
-        except ValueError:
+        if not is_bare_number(value):
             value = Typed("seconds", parse_duration).convert(value, param, ctx)
         return super().convert(value, param, ctx)
 
@@ -30,8 +28,6 @@ class Bytes(WholeNumber):
     name = "bytes"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
-        try:
-            float(value)  # without a unit, 16.384 must not become 16 bytes
-        except ValueError:
+        if not is_bare_number(value):  # without a unit, 16.384 must not become 16 bytes
             value = Typed("size", parse_size).convert(value, param, ctx)
         return super().convert(value, param, ctx)

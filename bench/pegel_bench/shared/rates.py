@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from pegel_tools.cli.shared.value_types import LOAD_RATE, Number
+from pegel_tools.cli.shared.value_types import LOAD_RATE, Number, is_bare_number
 
 
 class BytesPerSecond(float):
@@ -26,9 +26,7 @@ class Rate(Number):
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
     ) -> float:
-        try:
-            float(value)
-        except ValueError:
+        if not is_bare_number(value):
             value, is_bytes = LOAD_RATE.convert(value, param, ctx)
             if is_bytes and self._without_bytes:
                 self.fail(f"this rate cannot be in bytes: {self._without_bytes}", param, ctx)

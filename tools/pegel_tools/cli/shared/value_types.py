@@ -35,6 +35,15 @@ class Typed(click.ParamType, Generic[T]):  # type: ignore[type-arg]
             self.fail(str(error), param, ctx)
 
 
+def is_bare_number(value: Any) -> bool:
+    """Whether an option's value is a number without a unit."""
+    try:
+        float(value)
+    except ValueError:
+        return False
+    return True
+
+
 class Number(click.FloatRange):
     """A number as people mean it: ``float`` also accepts nan and inf, and nan is in every range."""
 
