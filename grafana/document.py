@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import math
 import re
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from itertools import groupby
 
 import yaml
 from prometheus_client import CollectorRegistry, GCCollector, ProcessCollector
@@ -35,6 +37,9 @@ Every node with an HTTP listener serves its metrics at `/metrics`, in Prometheus
 OpenMetrics, whichever the request asks for. For `pegel server`, `--http HOST:PORT` sets the
 address (default port 9644); the nodes of `pegel up --brokers 3` serve them on ports 9098 to 9100.
 The labels `cluster`, `job` and `instance` come from the scrape configuration.
+
+A metric whose name ends in `_total` is a counter. Any other is a gauge, unless it is marked as a
+histogram.
 
 ## A node
 """
@@ -111,6 +116,38 @@ def fixed() -> int:
     return total
 
 
+def _code(names: Iterable[str]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
+
+
+def _table(rows: Sequence[Metric]) -> list[str]:
+    """Labels that all of these metrics have are named once."""
+    common = [label for label in rows[0].labels if all(label in row.labels for row in rows)]
+    has_labels = any(len(row.labels) > len(common) for row in rows)
+    lines = []
+    if common:
+        lines += [f"These are labelled by {_code(common)}.", ""]
+    title = "further labels" if common else "labels"
+    lines.append(f"| metric | {title} | meaning |" if has_labels else "| metric | meaning |")
+    lines.append("|---|---|---|" if has_labels else "|---|---|")
+    for row in rows:
+        assert row.name.endswith("_total") == (row.kind == "counter"), row.name
+        cells = [f"`{row.name}` (histogram)" if row.kind == HISTOGRAM else f"`{row.name}`"]
+        if has_labels:
+            cells.append(_code(label for label in row.labels if label not in common))
+        cells.append(row.help.replace("|", "\\|"))
+        lines.append(f"| {' | '.join(cells)} |")
+    return lines
+
+
+def _tables(metrics: Iterable[Metric]) -> str:
+    """One table for each group of metrics."""
+    lines = []
+    for group, members in groupby(metrics, key=lambda metric: metric.group):
+        lines += [f"### {group}", "", *_table(list(members)), ""]
+    return "\n".join(lines)
+
+
 def _cost() -> list[str]:
     rows = [
         f"| each {what} | {each} | {most:,} | {each * most:,} |" for what, each, most in growing()
@@ -133,20 +170,12 @@ def _runtime() -> list[str]:
     registry = CollectorRegistry()
     ProcessCollector(registry=registry)
     GCCollector(registry=registry)
-    rows = []
-    for family in registry.collect():
-        name = family.name + ("_total" if family.type == "counter" else "")
-        labels = sorted({label for sample in family.samples for label in sample.labels})
-        told = ", ".join(f"`{label}`" for label in labels)
-        rows.append(f"| `{name}` | {family.type} | {told} | {family.documentation} |")
+    names = [one.name + ("_total" if one.type == "counter" else "") for one in registry.collect()]
     return [
         "### The process, by prometheus_client",
         "",
+        f"These are that library's standard metrics: {_code(sorted(names))}.",
         "macOS lacks the start time and the virtual memory. `python_gc_` exists only in CPython.",
-        "",
-        "| metric | type | labels | meaning |",
-        "|---|---|---|---|",
-        *sorted(rows),
         "",
     ]
 
@@ -176,7 +205,7 @@ def _recorded() -> list[str]:
 
 def document() -> str:
     """The page as Markdown."""
-    lines = [_HEAD, BROKER.markdown(), *_runtime(), "### Labels", ""]
+    lines = [_HEAD, _tables(BROKER), *_runtime(), "### Labels", ""]
     lines += [
         "Clients choose the names of topics and groups, and their own ids. There are no",
         "series for each partition of a group.",
@@ -184,7 +213,8 @@ def document() -> str:
         "| label | values | maximum number |",
         "|---|---|---|",
     ]
-    lines += [f"| `{name}` | {text} | {bound:,} |" for name, (text, bound) in LABELS.items()]
+    for (text, bound), names in groupby(LABELS, key=LABELS.__getitem__):
+        lines.append(f"| {_code(names)} | {text} | {bound:,} |")
     lines += ["", *_cost(), "", *_recorded()]
     lines += [
         "",
@@ -194,24 +224,24 @@ def document() -> str:
         "",
         _COMPARED.format(COMPARED),
         "",
-        EXPORTER.markdown(),
+        _tables(EXPORTER),
         "## `pegel mirror`",
         "",
         "The routes of a [mirror](../operations/mirror.md), at the address of `--listen`.",
         "",
-        MIRROR.markdown(),
+        _tables(MIRROR),
         "## `pegel registry`",
         "",
         "Each copy of the [schema registry](../guides/schema-registry-server.md), at `/metrics`.",
         "",
-        REGISTRY.markdown(),
+        _tables(REGISTRY),
     ]
     lines += [
         "## Clients",
         "",
         "Metrics of a process's producers and consumers: see `pegel.metrics.clients`.",
         "",
-        CLIENTS.markdown(),
+        _tables(CLIENTS),
     ]
     lines += [
         "## `pegel bench`",
@@ -219,7 +249,7 @@ def document() -> str:
         "Served on port 9310 during a run, or on that of `--prometheus`. Latencies are measured",
         "from the time at which a record was scheduled to be sent.",
         "",
-        BENCH.markdown(),
+        _tables(BENCH),
     ]
     return "\n".join(lines).rstrip() + "\n"
 

@@ -186,7 +186,7 @@ def _planned_package(output: Path, name: str) -> Path:
     if name:
         raise PlanError(f"{output / name} is missing: give it again with --package")
     raise PlanError(
-        "the hosts need a wheel of Pegel: build one in a checkout with `PEGEL_COMPILE=kernel pip "
+        "the hosts need a wheel of Pegel: build one in a checkout with `PEGEL_COMPILE=1 pip "
         "wheel --no-deps --wheel-dir dist .`, and give it with --package dist/pegel-*.whl"
     )
 

@@ -24,8 +24,7 @@ Delegation tokens:
 Kerberos, and JKS key stores:
   group: missing
   text: >-
-    Clients [authenticate](../operations/sasl.md) with SCRAM, PLAIN, OAUTHBEARER or certificates. For [TLS](../operations/tls.md),
-    key stores are in PEM or PKCS12.
+    [SASL](../operations/sasl.md) and [TLS](../operations/tls.md) name the alternatives.
   where:
     "settings/DescribeConfigs/all of a broker": ["*.sasl.enabled.mechanisms.value"]
 
@@ -48,9 +47,7 @@ Feature levels:
 Settings of missing parts:
   group: missing
   text: >-
-    Settings of Kafka's threads, buffers, plug-ins, metrics and Raft implementation are accepted without effect
-    if they are harmless, and rejected if they ask for something that does not exist here.
-    [Settings](settings.md) lists each with the reason.
+    These are [idle or fixed](settings.md#supported-idle-and-fixed-settings).
   where:
     "settings/DescribeConfigs/all of a broker": ["DescribeConfigs: *(missing)", "DescribeConfigs: *.read_only"]
     "settings/Each setting of brokers/background.threads": ["*"]
@@ -104,15 +101,14 @@ Client metrics:
 Tiered storage:
   group: missing
   text: >-
-    Older segments cannot be moved to remote storage, and topics have no `remote.*` and `local.*` settings.
+    Older segments cannot be moved to remote storage.
   where:
     "*": ["*.remote.*", "*.local.retention.*"]
 
 acks=all waits for the disks:
   group: otherwise
   text: >-
-    Replicas sync a record before they confirm it, and consumers see it only then. The config `write.caching=true`,
-    which Kafka does not have, gives Kafka's behaviour.
+    The config [`write.caching=true`](../concepts/replication.md#syncs), which Kafka does not have, gives Kafka's behaviour.
   where:
     "topics/*": ["CreateTopics: *.write.caching (only here)"]
 
@@ -127,10 +123,9 @@ A share group's topic is created again:
 Failures are detected sooner:
   group: otherwise
   text: >-
-    A broker is fenced after 2 seconds without a heartbeat, not 9 (`broker.session.timeout.ms`), and leadership
-    returns to preferred leaders every 5 seconds, not every 5 minutes. A follower that its leader cannot hear
-    leaves the ISR after 2.5 seconds, not 30, if enough replicas for `min.insync.replicas` remain. The defaults of
-    `broker.heartbeat.interval.ms` and `replica.fetch.wait.max.ms` differ too.
+    Brokers are [fenced](../concepts/elections.md#a-partitions-leader) sooner, leadership returns sooner, and a silent
+    follower leaves the ISR sooner. So [the defaults](settings.md#brokers) of `broker.session.timeout.ms`,
+    `broker.heartbeat.interval.ms`, `leader.imbalance.check.interval.seconds` and `replica.fetch.wait.max.ms` differ.
   where:
     "settings/DescribeConfigs/all of a broker":
       - "*.broker.heartbeat.interval.ms.value"
@@ -141,24 +136,22 @@ Failures are detected sooner:
 A slow broker leaves the ISR:
   group: otherwise
   text: >-
-    A broker that [keeps holding up writes](../concepts/replication.md#a-slow-broker) hands over its leaderships, and
-    leaves the ISRs that `min.insync.replicas` lets it leave (`replica.slow.threshold.ms`). In Kafka, a follower stays
-    in the ISR until it is 30 seconds behind, and writes with acks=all wait for it.
+    A broker that [keeps holding up writes](../concepts/replication.md#a-slow-broker) is left out. In Kafka, writes
+    with acks=all wait for a follower until it is 30 seconds behind.
   where: {}
 
 Writes without a controller:
   group: otherwise
   text: >-
-    A leader that [no controller answers](../concepts/elections.md#without-a-majority) acknowledges acks=1 only when
-    all in-sync replicas have the records, and rejects writes once one of them fails. In Kafka, such a leader goes on
+    A leader that [no controller answers](../concepts/elections.md#without-a-majority) needs all in-sync replicas, even for
+    acks=1. In Kafka, such a leader goes on
     acknowledging acks=1 alone, and those records are lost if it has been replaced.
   where: {}
 
 Followers fetch more at once:
   group: otherwise
   text: >-
-    A follower fetches up to 4 MiB of a partition at once, not 1 (`replica.fetch.max.bytes`), so it needs fewer
-    requests to keep up.
+    `replica.fetch.max.bytes` is 4 MiB, not 1, so a follower needs fewer requests to keep up.
   where:
     "settings/DescribeConfigs/all of a broker": ["*.replica.fetch.max.bytes.value"]
 
@@ -180,8 +173,7 @@ A former leader without a rack keeps no waiting consumers:
 The request versions of Kafka 3.9 and of Kafka 4:
   group: otherwise
   text: >-
-    Brokers serve [both](clients.md), except for Produce before version 3 and Fetch before version 4. Kafka 4 has
-    removed many old versions, and rejects the SCRAM login of librdkafka before 2.6.1.
+    Brokers serve [both](clients.md#old-clients), while Kafka 4 has removed many old versions.
   where:
     "cluster/*": ["*api_keys.*.min_version"]
     "old_versions/Versions/*": ["*.max_version", "*(only here)", "*.FETCH.min_version"]
@@ -200,8 +192,7 @@ Old versions with another meaning:
 Limits where Kafka has none:
   group: otherwise
   text: >-
-    By default, a broker accepts 10,000 connections (`max.connections`) and 256 MiB of requests in progress
-    (`queued.max.request.bytes`), and a group can have 10,000 members (`group.max.size`).
+    `max.connections`, `queued.max.request.bytes` and `group.max.size` have [defaults](settings.md#brokers).
   where:
     "settings/DescribeConfigs/all of a broker":
       - "*.group.max.size.value"
@@ -272,15 +263,13 @@ Records above the limit for decompression:
 Retention:
   group: otherwise
   text: >-
-    Only leaders apply retention, by the time that most nodes' clocks show. Segments end before `segment.bytes` on a
-    small disk, or if `retention.bytes` is small. In Kafka, each replica deletes by its own clock.
+    Only leaders apply retention, by the time that most nodes' clocks show. Segments may end before `segment.bytes`. In Kafka, each replica deletes by its own clock.
   where: {}
 
 Offsets beyond a lost end:
   group: otherwise
   text: >-
-    After an unclean election, committed offsets beyond the log's end are moved back to that end, and their groups'
-    members have to join again. Lost transaction markers are written again: abort markers are synced, and `__transaction_state`
+    Brokers [correct offsets and transactions](limits.md#a-log-loses-its-end). For that, abort markers are synced, and `__transaction_state`
     has receipts for commit markers, as records of type 20000. Kafka does none of this.
   where: {}
 
@@ -308,8 +297,7 @@ ACLs for host names:
 Additional settings:
   group: otherwise
   text: >-
-    Pegel has a few settings that Kafka does not have, such as `replica.replacement.timeout.ms`. Kafka's tools
-    show them like all others.
+    Kafka's tools show Pegel's own settings like all others.
   where:
     "settings/DescribeConfigs/all of a broker": ["DescribeConfigs: *(only here)"]
     "settings/DescribeConfigs/* of a topic": ["DescribeConfigs: *(only here)"]
@@ -333,15 +321,14 @@ Settings that need no restart:
 Topics get three replicas and a minimum of two:
   group: otherwise
   text: >-
-    That is [the default](../guides/topics.md#durability-acks-and-mininsyncreplicas) once the cluster has three
-    brokers, and topics that were created earlier get the missing replicas. Kafka's defaults are one and one.
+    That is [the default](../guides/topics.md#durability-acks-and-mininsyncreplicas) here, and Kafka's are one and one.
   where: {}
 
 Replicas of a lost broker are replaced:
   group: otherwise
   text: >-
-    They are rebuilt on other brokers: at once if the broker is unregistered, and after
-    `replica.replacement.timeout.ms` (10 minutes) if it is down. In Kafka, the partition has one replica less
+    They are [rebuilt on other brokers](../operations/scaling.md#remove-or-replace-a-broker), at once if the broker is
+    unregistered. In Kafka, the partition has one replica less
     until somebody reassigns it.
   where:
     "replicas/Deaths/of a broker that is unregistered while it lives": ["DescribeTopicPartitions: *.$b.*"]
@@ -361,9 +348,8 @@ Clients above their quota:
   group: otherwise
   text: >-
     Pegel returns the records of a fetch, and then throttles the client for as long as Kafka would. Kafka
-    returns no records, and the client asks again. Connections from an IP address that exceeds its connection
-    rate are rejected at once. Quotas for addresses name the address, not a host name. [Quotas](../operations/quotas.md) has
-    the rest.
+    returns no records, and the client asks again. Connections beyond an address's
+    [quota](../operations/quotas.md) are rejected at once, and such a quota names no host name.
   where:
     "tools/AlterClientQuotas/of an address": ["AlterClientQuotas: entries"]
     "tools/AlterClientQuotas/refused": ["AlterClientQuotas: entries"]
@@ -371,8 +357,7 @@ Clients above their quota:
 Error messages:
   group: otherwise
   text: >-
-    Error codes are Kafka's. The message beside a code often says more, and may be worded differently: programs
-    should check the code.
+    The messages differ, so programs should check the error codes, which are Kafka's.
   where:
     "*": ["*error_message (*)"]
 

@@ -1,54 +1,204 @@
-"""Generates docs/reference/commands.md from the help of the commands; run by ``make docs``."""
+"""Generates docs/reference/commands.md from the help of the commands; run by ``make docs``.
+
+Each command's help is complete by itself. The page says only once what several of them share.
+"""
 
 from __future__ import annotations
 
 import re
-from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 
 import click
 
-from dev.manual.prose import fenced, inline, paragraphs
+from dev.manual.prose import inline, paragraphs
 from pegel_tools.cli.main import pegel
 
 _HEAD = """\
 # Commands
 
-`make docs` generates this page from what `pegel COMMAND --help` prints.
+`make docs` generates this page from `pegel COMMAND --help`, which also has examples.
 [The command line](../guides/command-line.md) is the guide, and
 [this table](kafka-tools.md) translates Apache Kafka's scripts."""
-_CONNECTION = "[connection options](#connection-options)"
-_OF_BENCHES = "These [shared options](#shared-options-of-the-benchmarks)"
-# An option is described once if this many benchmarks have it, with the same text and default.
-_SHARED_BY = 3
-_FLAG = re.compile(r"--[\w-]+")
+# Sentences that the help of many commands has, and that the page has once.
+_PATTERN = (
+    "A name that begins with ^ is a pattern: a regular expression that has to match the beginning "
+    "of a name. Add $ to match the whole name."
+)
+_TIME = "TIME is 10m (ago), 2d, 2026-11-23T20:05, or seconds or milliseconds since 1970."
+_USUAL = (
+    "Print one JSON document.",
+    "Print one JSON document, not a table.",
+    "Only show what would be done.",
+)
+_USUAL_MEANINGS = (
+    "Unless a command says otherwise, `--json` prints one JSON document, and `--dry-run` only "
+    "shows what would be done."
+)
+# The options that all commands of these groups have are listed with the group.
+_SHARED_AMONG = ("pegel bench", "pegel mirror", "pegel rights", "pegel quotas")
+_APART = ("pegel bench profile",)
+# Click's notes on an option, such as its default and its range, follow its text.
+_NOTES = re.compile(r"\s*(\[(default: |[-\d.<=]*x[<>]|required).*\])?$")
+# Fewer options than this are listed one by one, even if another command has the same.
+_OPTIONS_FOR_A_REFERENCE = 4
+# A shorter item is repeated, because that is quicker to read than a link is to follow.
+_WORDS_FOR_A_REFERENCE = 11
+
+
+@dataclass(frozen=True)
+class _Option:
+    usage: str  # such as "-p, --partition N"
+    text: str
+    notes: str
+
+    @property
+    def flag(self) -> str:
+        """The first long spelling, or else the short one."""
+        words = self.usage.split()
+        return next((word for word in words if word.startswith("--")), words[0])
+
+    def item(self) -> str:
+        return f"- `{self.usage}`: {inline(f'{self.text} {self.notes}')}".rstrip(": ")
 
 
 def document() -> str:
-    contexts = list(_below(click.Context(pegel, info_name="pegel")))
+    contexts = list(below(click.Context(pegel, info_name="pegel")))
     options = {context.command_path: _options(context) for context in contexts}
-    connection = [one for one in options["pegel certificates"] if "`--json`" not in one]
-    of_benches = [own for path, own in options.items() if path.startswith("pegel bench ")]
-    uses = Counter(one for own in of_benches for one in own if one not in connection)
-    bench = [one for one, count in uses.items() if count >= _SHARED_BY]
-    blocks = [_HEAD, "## Connection options", "\n".join(connection)]
-    blocks += ["## Shared options of the benchmarks", "\n".join(bench)]
+    connection = [one for one in options["pegel certificates"] if one.flag != "--json"]
+    unconnected = []
+    for path, own in options.items():
+        if (others := _beside_connection(own, connection)) is not None:
+            options[path] = others
+        elif own:
+            unconnected.append(path)
+    blocks = [
+        _HEAD,
+        "## Conventions",
+        "\n".join(f"- {one}" for one in (_USUAL_MEANINGS, _PATTERN, _TIME)),
+        "## Connection options",
+        f"All commands take these options, except for {_by_group(unconnected)}.",
+        "\n".join(one.item() for one in connection),
+    ]
+    lists = _OptionLists()
     for context in contexts:
         path = context.command_path
-        usage = " ".join([path, *context.command.collect_usage_pieces(context)])
-        blocks += [f"{'#' * min(len(path.split()), 3)} {path}", fenced(usage)]
-        blocks += paragraphs(context.command.help)
-        own = options[path]
-        if path.startswith("pegel bench") and (shared := [one for one in own if one in bench]):
-            flags = ", ".join(f"`{_FLAG.findall(one)[0]}`" for one in shared)
-            own = [*(one for one in own if one not in shared), f"- {_OF_BENCHES}: {flags}."]
-        if set(connection[2:]) <= set(own):  # some commands have other defaults for the first two
-            own = [*(one for one in own if one not in connection), f"- The {_CONNECTION}."]
-        blocks.append("\n".join(own))
+        blocks += [f"{'#' * min(len(path.split()), 3)} {path}", *_description(context)]
+        blocks.append("\n".join(lists.items(path, options[path])))
+        if path in _SHARED_AMONG:
+            blocks += _take_shared(path, options, lists)
     return "\n\n".join(filter(None, blocks)) + "\n"
 
 
-def _below(parent: click.Context) -> Iterator[click.Context]:
+def _take_shared(group: str, options: dict[str, list[_Option]], lists: _OptionLists) -> list[str]:
+    """List the options that a group's commands share, and remove them from ``options``."""
+    members = [path for path in options if path.startswith(f"{group} ") and path not in _APART]
+    shared = [one for one in options[members[0]] if all(one in options[path] for path in members)]
+    for path in members:
+        options[path] = [one for one in options[path] if one not in shared]
+    apart = [path.removeprefix(f"{group} ") for path in _APART if path.startswith(f"{group} ")]
+    exceptions = f" except {_code(apart)}" if apart else ""
+    return [
+        f"All of these commands{exceptions} take the following options:",
+        "\n".join(lists.items(group, shared)),
+    ]
+
+
+class _OptionLists:
+    """Lists the options of commands in the page's order, and refers back to those it has listed."""
+
+    def __init__(self) -> None:
+        self._listed: dict[str, list[_Option]] = {}
+        self._explained_at: dict[tuple[str, str], str] = {}
+
+    def items(self, path: str, options: list[_Option]) -> Iterator[str]:
+        model = self._model(options)
+        self._listed[path] = options
+        if model:
+            differing = [one for one in options if one not in self._listed[model]]
+            yield f"- The options of {_link(model)}{', with these changes:' if differing else '.'}"
+            yield from (f"  {self._change(one, model)}" for one in differing)
+            return
+        elsewhere: dict[str, list[str]] = {}
+        for option in options:
+            first = self._explained_at.setdefault((option.usage, option.text), path)
+            if option.text in _USUAL:
+                elsewhere.setdefault("", []).append(f"`{option.flag}`")
+            elif first == path or len(option.item().split()) < _WORDS_FOR_A_REFERENCE:
+                yield option.item()
+            else:
+                notes = "" if option in self._listed[first] else inline(option.notes)
+                elsewhere.setdefault(first, []).append(f"`{option.flag}` {notes}".strip())
+        usual = elsewhere.pop("", [])
+        yield from (f"- As for {_link(at)}: {', '.join(flags)}." for at, flags in elsewhere.items())
+        if usual:
+            yield f"- {', '.join(usual)}"
+
+    def _model(self, options: list[_Option]) -> str:
+        """Find a listed command that has the same flags, mostly with the same text and default."""
+        if len(options) >= _OPTIONS_FOR_A_REFERENCE:
+            for path, theirs in self._listed.items():
+                has_same_flags = {one.flag for one in theirs} == {one.flag for one in options}
+                if has_same_flags and 2 * sum(one in theirs for one in options) > len(options):
+                    return path
+        return ""
+
+    def _change(self, option: _Option, model: str) -> str:
+        if all(one.text != option.text for one in self._listed[model]):
+            return option.item()
+        return f"- `{option.flag}`: {inline(option.notes) or 'no default'}"
+
+
+def _beside_connection(own: list[_Option], connection: list[_Option]) -> list[_Option] | None:
+    """Return what a command adds to the connection options, or None if it lacks them."""
+    renamed = [_Option(o.usage, o.text.replace("--as", "--user"), o.notes) for o in own]
+    texts = {one.text for one in renamed}
+    if not all(one.text in texts for one in connection[2:]):  # the first two have other defaults
+        return None
+    return [one for one, same in zip(own, renamed, strict=True) if same not in connection]
+
+
+def _description(context: click.Context) -> Iterator[str]:
+    command = context.command
+    is_group = isinstance(command, click.Group)
+    if not is_group and (arguments := command.collect_usage_pieces(context)[1:]):
+        yield f"Arguments: `{' '.join(arguments)}`"
+    previous = ""
+    for paragraph in paragraphs(command.help):
+        if paragraph == _PATTERN:
+            yield "Names may be [patterns](#conventions)."
+        elif not (_is_example(paragraph) and previous.endswith(".")):  # else a sentence needs it
+            yield paragraph
+        previous = "." if paragraph.startswith("```") else paragraph
+
+
+def _is_example(paragraph: str) -> bool:
+    """Whether a block only calls commands. One that shows JSON, or its keys, explains a format."""
+    calls_pegel = paragraph.startswith("```") and "pegel " in paragraph
+    return calls_pegel and not re.search(r"jq |[{]", paragraph)
+
+
+def _code(names: Iterable[str]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
+
+
+def _link(path: str) -> str:
+    return f"[`{path.removeprefix('pegel ')}`](#{path.replace(' ', '-')})"
+
+
+def _by_group(paths: Iterable[str]) -> str:
+    """Name commands as in "`up`, `deploy` (`container`, `plan`)"."""
+    groups: dict[str, list[str]] = {}
+    for path in paths:
+        _, group, *rest = path.split(maxsplit=2)
+        groups.setdefault(group, []).extend(rest)
+    return ", ".join(
+        f"`{name}` ({_code(own)})" if own else f"`{name}`" for name, own in groups.items()
+    )
+
+
+def below(parent: click.Context) -> Iterator[click.Context]:
+    """Yield the context of each visible command below ``parent``, in the page's order."""
     if not isinstance(parent.command, click.Group):
         return
     for name in parent.command.list_commands(parent):
@@ -56,16 +206,24 @@ def _below(parent: click.Context) -> Iterator[click.Context]:
         if command is not None and not command.hidden:
             context = click.Context(command, parent, info_name=name)
             yield context
-            yield from _below(context)
+            yield from below(context)
 
 
-def _options(context: click.Context) -> list[str]:
+def _options(context: click.Context) -> list[_Option]:
     records = (
         parameter.get_help_record(context)
         for parameter in context.command.params
         if isinstance(parameter, click.Option)
     )
-    return [f"- `{flags}`: {inline(text)}".rstrip(": ") for flags, text in filter(None, records)]
+    found = []
+    for usage, help_text in filter(None, records):
+        text = " ".join(help_text.replace(_TIME, "").split())
+        notes = _NOTES.search(text)
+        assert notes is not None
+        # The notes have the range.
+        plain_usage = re.sub(r"(INTEGER|FLOAT) RANGE", r"\1", usage)
+        found.append(_Option(plain_usage, text[: notes.start()], notes[0].strip()))
+    return found
 
 
 if __name__ == "__main__":

@@ -26,13 +26,16 @@ def paragraphs(docstring: str | None) -> list[str]:
     r"""Indented paragraphs, and those that Click's ``\b`` marks, are shown as they are."""
     found = []
     for paragraph in filter(None, inspect.cleandoc(docstring or "").split("\n\n")):
-        if paragraph.startswith((" ", "\b\n")):
+        if paragraph.startswith(" ") and found and found[-1].startswith("```"):
+            found[-1] = f"{found[-1].removesuffix('```')}\n{textwrap.dedent(paragraph)}\n```"
+        elif paragraph.startswith((" ", "\b\n")):
             found.append(fenced(paragraph.removeprefix("\b\n")))
         elif section := _SECTION.match(paragraph):
-            found += [f"*{section[1]}:*", _list(textwrap.dedent(paragraph[section.end() :]))]
+            title, items = f"*{section[1]}:*", _list(textwrap.dedent(paragraph[section.end() :]))
+            found += [title, items] if "\n" in items else [f"{title} {items.removeprefix('- ')}"]
         elif paragraph.startswith("- "):
             found.append(_list(paragraph))
-        else:
+        elif paragraph != "::":
             found.append(re.sub("::$", ":", inline(paragraph)))
     return found
 

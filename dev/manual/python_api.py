@@ -1,7 +1,8 @@
 """Generates docs/reference/python-api.md from the docstrings; run by ``make docs``.
 
 It shows what ``public_names`` finds to be public.
-A synchronous class and its twin for asyncio share one entry.
+A synchronous class and its twin for asyncio share one entry, and a member that several classes
+inherit is described only once.
 """
 
 from __future__ import annotations
@@ -10,21 +11,29 @@ import enum
 import inspect
 import pkgutil
 import re
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, fields, is_dataclass
 from typing import Any
 
-from dev.manual.prose import fenced, inline, paragraphs
+from dev.manual.prose import inline, paragraphs
 from dev.manual.public_names import describe
-from pegel import batches
+from dev.manual.signatures import USUAL_TYPES, common_keywords, parameters, signature
+from pegel import ConsumerOptions, PegelError, ProducerOptions, batches
 
 _HEAD = """\
 # Python API
 
 `make docs` generates this page from the docstrings.
 [The Python client](../guides/python-client.md) is the guide.
-Classes whose names here do not begin with `pegel.` are not imported: other calls return them.
-Examples use the synchronous client. Each class says where asyncio needs `async` and `await`."""
+
+- Classes whose names here do not begin with `pegel.` are not imported: other calls return them.
+- The page shows the synchronous classes, which work from any thread. With asyncio, write
+  `async with` and `async for`, and `await` the methods that each class names.
+- The arguments of a class that only holds values are also its attributes.
+- A subclass has the members of its base class too, so every error has `code` and `retriable`.
+- A method without a signature has no arguments of its own, and one without `->` returns `None`.
+  An argument whose default is `None` accepts `None`.
+- An argument without a type has that of its default, or else its usual type:"""
 # Each with a pattern for the modules that define its entries. The last that matches applies.
 _SECTIONS = {
     "Clients, producers and consumers": r"",
@@ -38,10 +47,21 @@ _SECTIONS = {
     "Errors": r".*\berrors\b",
     "Testing": r"pegel\.testing|pegel_addons\.fixture",
 }
-_LINE_LENGTH = 100
 _SYNCHRONOUS = re.compile(r"\bsync\b")
-_BLOCKS = {"__enter__": "`with`", "__iter__": "`for`"}
-_ASYNC_BLOCKS = {"__aenter__": "`async with`", "__aiter__": "`async for`", "__await__": "`await`"}
+# Only Pegel constructs the classes of this module, so their attributes stand for the constructor.
+_RESULTS = "pegel.admin.types"
+_CLASS = re.compile(r"\b(?!None\b)[A-Z]\w+")
+# These methods pass most of their arguments on to a class that explains them.
+_OPTIONS = {"Client.producer": ProducerOptions, "Client.consumer": ConsumerOptions}
+_BULLET = re.compile(r"\s- ")
+_FROM_ANY_THREAD = re.compile(r",? without asyncio, from any thread")
+_BLOCKS = {
+    "__enter__": "`with`",
+    "__iter__": "`for`",
+    "__aenter__": "`async with`",
+    "__aiter__": "`async for`",
+    "__await__": "`await`",
+}
 
 
 @dataclass(frozen=True)
@@ -58,12 +78,19 @@ def document() -> str:
     entries = _entries()
     twins = {one.module + one.name: twin for one in entries if (twin := _twin(one, entries))}
     shown = [one for one in entries if one not in twins.values()]
-    blocks = [_HEAD]
+    page = _Page(shown)
+    usual = (f"  - `{kind}` for {_names(names)}" for kind, names in USUAL_TYPES.items())
+    blocks = ["\n".join([_HEAD, *usual])]
     for section in _SECTIONS:
         blocks.append(f"## {section}")
-        for entry in shown:
-            if _section(entry) == section:
-                blocks += _describe(entry, twins.get(entry.module + entry.name))
+        own = [one for one in shown if _section(one) == section]
+        errors = [one for one in own if _is_kind_of_pegel_error(one.value)]
+        for entry in own:
+            if entry not in errors:
+                blocks += page.describe(entry, twins.get(entry.module + entry.name))
+        if errors:
+            blocks += ["These are its subclasses, and theirs:"]
+            blocks += ["\n".join(map(_error, errors))]
     return "\n\n".join(filter(None, blocks)) + "\n"
 
 
@@ -89,10 +116,15 @@ def _entries() -> list[_Entry]:
         )
         for place, own in members.items()
     ]
-    return sorted(
-        entries,
-        key=lambda one: (not _SYNCHRONOUS.search(one.module), "." not in one.name, one.name),
-    )
+    by_value = {one.value: one for one in entries}
+
+    def order(entry: _Entry) -> tuple[bool, bool, list[str]]:
+        """A class follows its base classes."""
+        classes = reversed(getattr(entry.value, "__mro__", [entry.value]))
+        lineage = [by_value[one].name for one in classes if one in by_value]
+        return not _SYNCHRONOUS.search(entry.module), "." not in entry.name, lineage
+
+    return sorted(entries, key=order)
 
 
 def _section(entry: _Entry) -> str:
@@ -107,38 +139,141 @@ def _twin(entry: _Entry, entries: list[_Entry]) -> _Entry | None:
     return next((one for one in entries if one is not entry and one.value.__name__ in names), None)
 
 
-def _describe(entry: _Entry, twin: _Entry | None) -> Iterator[str]:
-    value, short_name = entry.value, entry.value.__name__
-    yield f"### {inline(entry.name)}"
-    if not inspect.isclass(value):
-        yield _call(short_name, value)
-        yield from paragraphs(value.__doc__)
-        return
-    if issubclass(value, BaseException):
-        yield f"A kind of {' and '.join(f'`{base.__name__}`' for base in value.__bases__)}."
-    elif "__init__" in entry.members:
-        yield _call(short_name, value)
-    yield from paragraphs(_docstring(value))[: 1 if twin else None]
-    if uses := [use for name, use in (_BLOCKS | _ASYNC_BLOCKS).items() if name in entry.members]:
-        yield f"Works with {' and '.join(uses)}."
-    if twin:
-        yield _for_asyncio(twin)
-        yield from map(_synchronous, paragraphs(_docstring(twin.value))[1:])
-    members = (_members(twin) if twin else {}) | _members(entry)
-    documented = {name: one for name, one in members.items() if _function(one)}
-    if plain := [f"`{name}`" for name in members if name not in documented]:
-        kind = "Values" if issubclass(value, enum.Enum) else "Attributes"
-        yield f"{kind}: {', '.join(plain)}."
-    for name, member in documented.items():
-        function = _function(member)
-        yield f"#### {short_name}.{name}"
-        if function is member or isinstance(member, classmethod | staticmethod):
-            yield _call(name, function)
-        else:
-            yield f"`{name}: {function.__annotations__.get('return', 'Any')}`"
-        if name not in entry.members:
-            yield "Only with asyncio."
-        yield from paragraphs(function.__doc__)
+class _Page:
+    """Describes entries in the page's order, and refers back to what it has described."""
+
+    def __init__(self, entries: list[_Entry]) -> None:
+        self._entries = {one.value: one for one in entries}
+        self._member_owners: dict[object, _Entry] = {}
+        self._long_signatures: dict[tuple[str, ...], str] = {}
+
+    def describe(self, entry: _Entry, twin: _Entry | None) -> Iterator[str]:
+        value = entry.value
+        yield f"### {inline(entry.name)}"
+        if not inspect.isclass(value):
+            yield signature(value.__name__, value)
+            yield from paragraphs(value.__doc__)
+            return
+        text = paragraphs(_FROM_ANY_THREAD.sub("", _docstring(value)))
+        if twin:
+            text[1:] = map(_synchronous, paragraphs(_docstring(twin.value))[1:])
+        named = _explained_names(text)
+        types: dict[str, str] = {}
+        bases = [self._entries[one] for one in value.__mro__[1:] if one in self._entries]
+        if issubclass(value, BaseException):
+            yield f"A kind of {' and '.join(f'`{base.__name__}`' for base in value.__bases__)}."
+        elif entry.module == _RESULTS and is_dataclass(value):
+            types = {one.name: str(one.type) for one in fields(value)}
+        elif "__init__" in entry.members:
+            if is_dataclass(value) or issubclass(value, tuple):
+                named |= set(inspect.signature(value).parameters)
+            if inspect.signature(value).parameters:
+                yield self._signature(entry.name, value.__name__, value)
+        if bases and not issubclass(value, BaseException):
+            yield f"A kind of {_link(bases[0].name)}."
+        yield from text
+        own = [name for name in entry.members if not any(name in one.members for one in bases)]
+        if uses := [use for name, use in _BLOCKS.items() if name in own]:
+            yield f"Works with {' and '.join(uses)}."
+        if twin:
+            yield _for_asyncio(twin)
+        members = (_members(twin) if twin else {}) | _members(entry)
+        named.update(name for base in bases for name in base.members)
+        typed = {name: f"{name}: {kind}" for name, kind in types.items() if _CLASS.search(kind)}
+        plain = [
+            typed.get(name, name)
+            for name in [*types, *(one for one in members if one not in types)]
+            if name in typed or not (name in named or _function(members[name]))
+        ]
+        if plain:
+            yield f"{'Values' if issubclass(value, enum.Enum) else 'Attributes'}: {_names(plain)}."
+        yield from self._members(entry, members, bases)
+
+    def _members(
+        self, entry: _Entry, members: dict[str, Any], bases: list[_Entry]
+    ) -> Iterator[str]:
+        new: dict[str, Any] = {}
+        shared: dict[str, list[str]] = {}
+        for name, member in members.items():
+            if not (function := _function(member)):
+                continue
+            owner = self._member_owners.setdefault(function, entry)
+            is_plain_override = not function.__doc__ and any(name in one.members for one in bases)
+            if owner is entry and not is_plain_override:
+                new[name] = member
+            elif owner is not entry and owner not in bases:
+                shared.setdefault(owner.name, []).append(name)
+        for other, names in shared.items():
+            yield f"The methods {_names(names)} are those of {_link(other)}."
+        common = common_keywords([one for one in new.values() if inspect.isfunction(one)])
+        if common:
+            yield f"Every method also takes {_names(common)} as a keyword argument."
+        properties = {name: _function(one) for name, one in new.items() if not _is_method(one)}
+        if properties:
+            yield "*Properties:*"
+            yield "\n".join(_property(name, getter) for name, getter in properties.items())
+        for name, member in new.items():
+            if name in properties:
+                continue
+            function, title = _function(member), f"{entry.value.__name__}.{name}"
+            yield f"#### {title}"
+            if (shown := self._signature(title, name, function, common)) != f"`{name}()`":
+                yield shown
+            if name not in entry.members:
+                yield "Only with asyncio."
+            yield from paragraphs(function.__doc__)
+
+    def _signature(self, title: str, name: str, function: Any, without: Iterable[str] = ()) -> str:
+        """A signature that needs several lines is shown once."""
+        if options := _OPTIONS.get(title):
+            shared = set(parameters(options)) & set(parameters(function)) - {"*"}
+            lacking = inspect.signature(options).parameters.keys() - function.__annotations__
+            exceptions = f", except for {_names(sorted(lacking))}" if lacking else ""
+            rest = f"It also takes the arguments of {_link(f'pegel.{options.__name__}')}"
+            return f"{signature(name, function, shared)}\n\n{rest}{exceptions}."
+        shown = signature(name, function, without)
+        if "\n" not in shown:
+            return shown
+        key = (*parameters(function, without), shown.splitlines()[-2])
+        first = self._long_signatures.setdefault(key, title)
+        return shown if first == title else f"The signature is that of {_link(first)}."
+
+
+def _is_kind_of_pegel_error(value: Any) -> bool:
+    return inspect.isclass(value) and PegelError in value.__mro__[1:]
+
+
+def _error(entry: _Entry) -> str:
+    """An item of the tree of errors, which ``_entries`` has sorted by their base classes."""
+    (_,) = entry.value.__bases__  # a tree cannot show a second base class
+    depth = entry.value.__mro__.index(PegelError) - 1
+    text = " ".join(paragraphs(_docstring(entry.value)))
+    return f"{'    ' * depth}- `{entry.name}`: {re.sub(_BULLET, ' ', text)}"
+
+
+def _is_method(member: Any) -> bool:
+    return inspect.isfunction(member) or isinstance(member, classmethod | staticmethod)
+
+
+def _property(name: str, getter: Any) -> str:
+    declaration = f"{name}: {getter.__annotations__.get('return', 'Any')}"
+    return f"- `{declaration}`: {' '.join(paragraphs(getter.__doc__))}".removesuffix(": ")
+
+
+def _link(title: str) -> str:
+    shown = title.rpartition(".")[2] if title.startswith("pegel.") else title
+    return f"[`{shown}`](#{title.lower().replace('.', '')})"
+
+
+def _names(names: Iterable[str]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
+
+
+def _explained_names(blocks: list[str]) -> set[str]:
+    """The attributes that a docstring's section "Attributes" explains."""
+    section = "\n".join(blocks).partition("*Attributes:*")[2]
+    items = re.findall(r"^(?:- | )([\w, ]+):", section, re.MULTILINE)
+    return {name for item in items for name in item.split(", ")}
 
 
 def _synchronous(paragraph: str) -> str:
@@ -149,12 +284,13 @@ def _synchronous(paragraph: str) -> str:
 
 
 def _for_asyncio(twin: _Entry) -> str:
-    awaited = [name for name, one in _members(twin).items() if inspect.iscoroutinefunction(one)]
-    uses = [use for name, use in _ASYNC_BLOCKS.items() if name in twin.members]
-    if awaited:
-        uses.append(f"`await` for {', '.join(f'`{name}`' for name in awaited)}")
+    methods = {name: one for name, one in _members(twin).items() if inspect.isfunction(one)}
+    awaited = [name for name, one in methods.items() if inspect.iscoroutinefunction(one)]
+    if not awaited:
+        return ""
+    which = "every method" if len(awaited) == len(methods) else _names(awaited)
     name = f" (`{twin.name}`)" if "." in twin.name else ""
-    return f"With asyncio{name}, use {'; '.join(uses)}."
+    return f"With asyncio{name}, await {which}."
 
 
 def _members(entry: _Entry) -> dict[str, Any]:
@@ -174,47 +310,6 @@ def _docstring(cls: type) -> str:
     """Without the one that Python makes up for dataclasses and enumerations."""
     text = vars(cls).get("__doc__") or ""
     return "" if text.startswith((f"{cls.__name__}(", "An enumeration")) else text
-
-
-class _Source(str):
-    """Text that a signature shows without quotes."""
-
-    __slots__ = ()
-    __repr__ = str.__str__
-
-
-def _annotation(annotation: Any) -> Any:
-    text = getattr(annotation, "__forward_arg__", annotation)
-    return _Source(text) if isinstance(text, str) else annotation
-
-
-def _call(name: str, function: Any) -> str:
-    signature = inspect.signature(function)
-    parameters = [
-        one.replace(
-            annotation=_annotation(one.annotation),
-            # Such as functions, which are shown with their address.
-            default=_Source("...") if _is_opaque(one.default) else one.default,
-        )
-        for one in signature.parameters.values()
-        if one.name not in ("self", "cls")
-    ]
-    result = signature.empty if inspect.isclass(function) else signature.return_annotation
-    shown = signature.replace(parameters=parameters, return_annotation=_annotation(result))
-    start = f"async {name}" if inspect.iscoroutinefunction(function) else name
-    if len(f"{start}{shown}") <= _LINE_LENGTH:
-        return f"`{start}{shown}`"
-    lines = []
-    for one in parameters:
-        if one.kind is one.KEYWORD_ONLY and not any(line.startswith("*") for line in lines):
-            lines.append("*")
-        lines.append(str(one))
-    end = str(shown.replace(parameters=[])).removeprefix("(")
-    return fenced("\n".join([f"{start}(", *(f"    {line}," for line in lines), end]))
-
-
-def _is_opaque(default: Any) -> bool:
-    return default is not inspect.Parameter.empty and "<" in repr(default)
 
 
 if __name__ == "__main__":

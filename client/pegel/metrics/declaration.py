@@ -116,22 +116,3 @@ class Catalogue:
         assert metric.help.endswith("."), f"{metric.name}: the help is a sentence"
         self._metrics[metric.name] = metric
         return metric
-
-    def markdown(self) -> str:
-        """One table per group: name, type, labels, meaning."""
-        lines: list[str] = []
-        group = None
-        for metric in self:
-            if metric.group != group:
-                group = metric.group
-                lines += [
-                    "",
-                    f"### {group}",
-                    "",
-                    "| metric | type | labels | meaning |",
-                    "|---|---|---|---|",
-                ]
-            labels = ", ".join(f"`{label}`" for label in metric.labels)
-            text = metric.help.replace("|", "\\|")
-            lines.append(f"| `{metric.name}` | {metric.kind} | {labels} | {text} |")
-        return "\n".join(lines[1:]) + "\n"

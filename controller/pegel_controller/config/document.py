@@ -22,24 +22,21 @@ apart from the few that [differences](differences.md#different-behaviour) names.
 
 The first of these that has a value applies:
 
-1. the topic or group: `pegel topics configs NAME --set KEY=VALUE` or
-   `pegel groups configs NAME --set KEY=VALUE`; for a topic, also when it is created;
+1. the topic or group: `pegel topics configs NAME --set KEY=VALUE`, or `pegel groups configs`;
 2. one broker: `pegel cluster configs ID --set KEY=VALUE`;
 3. all brokers: `pegel cluster configs --set KEY=VALUE`;
 4. the node's properties file (`pegel server --config FILE`, `--set KEY=VALUE`);
 5. the default.
 
 You can use 2 and 3 for the defaults of topics and for broker settings marked *dynamic*. The values
-take effect at once. `--unset KEY` removes a value, and `--all` also shows defaults. Apache Kafka's
-`kafka-configs.sh` works too, and in Python
-`client.admin.alter_config("group", "billing", {"consumer.session.timeout.ms": 60_000})`.
+take effect at once. Kafka's
+`kafka-configs.sh` and [`admin.alter_config`](python-api.md#adminalter_config) work too.
 
 A node also starts with a `server.properties` written for Apache Kafka. If the file asks for
 anything that Pegel does not support, the node does not start, and reports all such settings
-together. Data directories of Apache Kafka are not imported.
+together.
 
-Log levels can be changed while a broker runs, and last until it stops:
-`pegel cluster configs ID --loggers --set pegel.broker=DEBUG`.
+[`pegel cluster configs`](commands.md#pegel-cluster-configs) also changes log levels.
 
 ## How values are read
 
@@ -49,7 +46,7 @@ separated by commas. Setting names must match exactly.
 
 ## Supported, idle and fixed settings
 
-- **Supported** settings are in the tables for topics and brokers below.
+- **Supported** settings are in the tables below.
 - **Idle** settings tune a part of Kafka that does not exist here. They are accepted and shown but
   have no effect. The log says so once, when the node starts or the setting is changed.
 - **Fixed** settings choose between alternatives of which Pegel has only one. That value is
@@ -74,17 +71,26 @@ _GROUPS = """
 ## Groups
 
 `consumer.…` applies to consumers with `group.protocol=consumer`, and `share.…` to
-[share groups](../guides/queues.md). To change one, use `pegel groups configs NAME --set KEY=VALUE`.
-Broker settings with `min` and `max` in their names limit these values.
+[share groups](../guides/queues.md). Broker settings [limit these values](#limits-of-groups).
 
 | setting | value | default | meaning | broker setting |
 |---|---|---|---|---|
 """
 
+_GROUP_LIMITS = """
+### Limits of groups
+
+These broker settings give the lowest and the highest value that a group can have for the setting
+of the same name. Each has its default, and the values that it accepts.
+
+| lowest | highest |
+|---|---|
+"""
+
 _BROKERS = """
 ## Brokers
 
-Broker settings that only provide defaults for topics are in the table above.
+Broker settings that only provide defaults or limits for topics and groups are in the tables above.
 
 | setting | value | default | meaning |
 |---|---|---|---|
@@ -93,8 +99,7 @@ Broker settings that only provide defaults for topics are in the table above.
 _FIXED = """
 ## Fixed settings of Apache Kafka
 
-| setting | accepted value | why |
-|---|---|---|
+Leave these out, or give them the value that is shown here.
 """
 
 _IDLE = """
@@ -145,27 +150,58 @@ def _reasons(keys: Iterable[ConfigKey]) -> dict[str, list[ConfigKey]]:
     return found
 
 
+def _paragraph(why: str, settings: Iterable[str]) -> str:
+    return f"\n**{why[0].upper()}{why[1:]}:** {', '.join(dict.fromkeys(settings))}.\n"
+
+
+def _fixed(key: ConfigKey) -> str:
+    allowed = " or ".join(_code(text) for text in (key.default or "", *key.choices) if text)
+    return f"{_code(key.name)} ({allowed})" if allowed else _code(key.name)
+
+
+def _synonym(key: ConfigKey) -> str:
+    """The broker setting that provides a group's default, with its range if that is another."""
+    if not key.broker_synonym:
+        return ""
+    synonym = BROKER_CONFIGS[key.broker_synonym]
+    values = "" if _range(synonym) == _range(key) else f" ({_range(synonym)})"
+    return _code(synonym.name) + values
+
+
+def _group_limits() -> list[tuple[ConfigKey, ConfigKey]]:
+    """For ``share.x``, the broker settings ``group.share.min.x`` and ``group.share.max.x``."""
+    pairs = []
+    for key in _named(GROUP_CONFIGS.values(), Effect.WORKS):
+        kind, _, rest = key.name.partition(".")
+        low, high = (BROKER_CONFIGS.get(f"group.{kind}.{end}.{rest}") for end in ("min", "max"))
+        if low and high:
+            pairs.append((low, high))
+    return pairs
+
+
 def _lines() -> Iterator[str]:
     yield _HEAD
     for head, table in ((_TOPICS, TOPIC_CONFIGS), (_GROUPS, GROUP_CONFIGS)):
         yield head
         for key in _named(table.values(), Effect.WORKS):
-            synonym = _code(key.broker_synonym)
+            synonym = _synonym(key) if table is GROUP_CONFIGS else _code(key.broker_synonym)
             yield _row(_code(key.name), _range(key), _shown(key), key.doc, synonym)
+    limits = _group_limits()
+    yield _GROUP_LIMITS
+    for pair in limits:
+        yield _row(*(f"{_code(key.name)}: {_shown(key)} ({_range(key)})" for key in pair))
     yield _BROKERS
-    defaults = {key.broker_synonym for key in TOPIC_CONFIGS.values()}
+    defaults = {key.broker_synonym for key in (*TOPIC_CONFIGS.values(), *GROUP_CONFIGS.values())}
     for key in _named(BROKER_CONFIGS.values(), Effect.WORKS):
-        if key.name not in defaults:
+        if key.name not in defaults and not any(key in pair for pair in limits):
             yield _row(_code(key.name), _range(key), _shown(key), key.doc)
     every = [*TOPIC_CONFIGS.values(), *BROKER_CONFIGS.values()]
     yield _FIXED
-    for key in _named(every, Effect.FIXED):
-        allowed = [_code(text) for text in (key.default or "", *key.choices) if text]
-        yield _row(_code(key.name), " or ".join(allowed) or "not set", key.why)
+    for why, keys in _reasons(_named(every, Effect.FIXED)).items():
+        yield _paragraph(why.removesuffix(": leave it out"), map(_fixed, keys))
     yield _IDLE
     for why, keys in _reasons(_named(every, Effect.IDLE)).items():
-        names = ", ".join(dict.fromkeys(_code(key.name) for key in keys))
-        yield f"\n**{why[0].upper()}{why[1:]}:** {names}.\n"
+        yield _paragraph(why, (_code(key.name) for key in keys))
 
 
 def document() -> str:

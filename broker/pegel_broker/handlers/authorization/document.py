@@ -25,11 +25,11 @@ to grant them.
 
 
 def document() -> str:
-    rows = [
-        f"| {APIS[key].name} | {'<br>'.join(map(_said, needs))} |\n"
-        for key, needs in sorted(NEEDS.items())
-        if not isinstance(needs, NoRightNeeded)
-    ]
+    apis: dict[str, list[str]] = {}  # by the rights that they require
+    for key, needs in sorted(NEEDS.items()):
+        if not isinstance(needs, NoRightNeeded):
+            apis.setdefault("<br>".join(map(_said, needs)), []).append(APIS[key].name)
+    rows = [f"| {', '.join(names)} | {rights} |\n" for rights, names in apis.items()]
     free = [APIS[key].name for key, needs in sorted(NEEDS.items()) if needs == NOT_OFFERED]
     first = [
         APIS[key].name
