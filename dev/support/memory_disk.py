@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import errno
 import functools
+import os
 import posixpath
 from collections import Counter
 from collections.abc import Callable, Sequence
@@ -111,6 +112,12 @@ class MemoryFile:
         if data is not None:
             buffer[:] = data
         return data is not None
+
+    def send(self, socket_fd: int, offset: int, size: int) -> int:
+        try:
+            return os.write(socket_fd, self.read(offset, size))
+        except OSError:
+            return 0
 
     def write_at(self, offset: int, data: Buffer) -> None:
         self._enter("write_at")

@@ -79,6 +79,7 @@ def fetch(request: Request[FetchRequest[list[FetchItem]]]) -> Answer:
         rack=message.rack_id,
         allow_follower=version >= 11,
         may_stay_on_former_leader=follower or max_wait_ms <= 0 or _has_rack(request),
+        takes_unchecked=is_broker and message.takes_unchecked,
     )
     if watched:  # reads only the partitions of the session that have changed
         build = partial(_response, request, plan, resolved)

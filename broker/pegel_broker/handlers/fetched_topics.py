@@ -10,8 +10,13 @@ from functools import lru_cache
 from struct import Struct
 from typing import Any, Final
 
+from pegel.protocol.api_keys import FIRST_OWN_TAG
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.fetch import FetchableTopicResponse, FetchResponse, PartitionData
+from pegel.protocol.messages.fetch import (
+    FetchableTopicResponse,
+    FetchResponse,
+    PartitionData,
+)
 from pegel.protocol.schema import NULL_UUID
 from pegel.protocol.wire import Writer, unsigned_varint
 from pegel_broker.handlers.fetch_items import FLEXIBLE, LOG_START, PREFERRED_REPLICA, TOPIC_ID
@@ -24,6 +29,8 @@ _aborted: Final = Struct(">qq").pack
 # A tagged field has its tag, its size, and a struct that ends with no tagged fields of its own.
 _diverging_epoch: Final = Struct(">BBiqx").pack
 _current_leader: Final = Struct(">BBiix").pack
+# The number of tagged fields, and ``is_unchecked`` with its tag, size and value.
+_ONLY_UNCHECKED: Final = bytes([1, *unsigned_varint(FIRST_OWN_TAG), 1, True])
 # The schema has a field for the current leader from version 12 on, but one for its address only
 # from this version on (KIP-951). kafka-python stops reading if it cannot find a named leader.
 _NAMES_LEADER: Final = 16
@@ -157,6 +164,8 @@ class FetchedTopics:
     def _after_records(self, result: PartitionFetchResult) -> bytes:
         if self._version < FLEXIBLE:
             return b""
+        if result.is_unchecked:
+            return _ONLY_UNCHECKED
         if result.diverging is None and result.leader_id < 0:
             return b"\0"
         tagged = []

@@ -13,8 +13,12 @@ from pegel_broker.log.state import LogState
 from pegel_broker.log.write.beginning import may_begin_at
 
 
-def check_copied_batches(records: Buffer, state: LogState, most: int) -> tuple[list[Run], bool]:
+def check_copied_batches(
+    records: Buffer, state: LogState, most: int, *, gaps: bool
+) -> tuple[list[Run], bool]:
     """Check up to ``most`` whole batches. Return their runs, and whether the log then has gaps.
+
+    ``gaps`` says whether the log has some already.
 
     Nothing may be appended before all batches are checked: no checksum covers a base offset, so
     only the next batch can show that one is too high.
@@ -23,7 +27,7 @@ def check_copied_batches(records: Buffer, state: LogState, most: int) -> tuple[l
         LogError: CORRUPT_MESSAGE, INVALID_RECORD; OFFSET_OUT_OF_RANGE if a batch overlaps the log.
     """
     runs: list[Run] = []
-    position, next_offset, gaps = 0, state.log_end_offset, state.gaps
+    position, next_offset = 0, state.log_end_offset
     while most > 0 and len(records) - position >= HEADER_SIZE:
         options = CHECKSUMS | DETAILS | (GAPS if gaps else 0)
         run = scan(records, 0, position, len(records), UNLIMITED, most, options)
@@ -43,6 +47,25 @@ def check_copied_batches(records: Buffer, state: LogState, most: int) -> tuple[l
         runs.append(run)
         position, next_offset, most = run.end, run.next_offset, most - run.batches
     return runs, gaps
+
+
+def check_continuation(records: Buffer, state: LogState, most: int) -> list[Run]:
+    """Check up to ``most`` batches that the leader has sent from its file without a check.
+
+    They must continue the log without a gap, in the leader epoch of its last batch. The first one
+    must be whole, because only a damaged length can reach beyond such a response.
+
+    Raises:
+        LogError: CORRUPT_MESSAGE, or as ``check_copied_batches``.
+    """
+    runs, gaps = check_copied_batches(records, state, most, gaps=False)
+    epoch = state.epochs.epoch_for(state.log_end_offset - 1)
+    if not runs or gaps or any(run.leader_epoch != epoch for run in runs):
+        raise LogError(
+            ErrorCode.CORRUPT_MESSAGE,
+            f"the leader's batches do not continue offset {state.log_end_offset} in epoch {epoch}",
+        )
+    return runs
 
 
 def _refuse_if_whole(records: Buffer, position: int) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from pegel.protocol.schema import Stored
 
@@ -53,6 +53,13 @@ class AppendResult:
 FindAborted = Callable[[int], list[tuple[int, int]]]
 
 
+class StoredBatches(Stored, Protocol):
+    """Batches that stay in their file, and are checked while they are sent."""
+
+    def leave_unchecked(self) -> None:
+        """Send them as they are, because the receiver checks them."""
+
+
 class ReadResult:
     """Whole batches that were read from a log. ``records`` is a list of buffers, in log order.
 
@@ -73,7 +80,7 @@ class ReadResult:
         size: int,
         first_offset: int,
         next_offset: int,
-        stored: Stored | None = None,
+        stored: StoredBatches | None = None,
     ) -> None:
         self.records = records
         self.size = size

@@ -6,14 +6,16 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Callable, Iterable
+from functools import partial
 
 from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.pre_encoded import Chunks
 from pegel.protocol.record_batch.kernel import HAS_KERNEL
 from pegel.protocol.schema import Buffer, Stored
+from pegel.runtime.networks.network import duplicate_socket
 from pegel_broker.log.read.file_slice import FileSlice, SliceLostError
 from pegel_broker.replication.partition.move_pace import MoveWork
-from pegel_broker.replication.send_memory import SendMemory
+from pegel_broker.replication.send_memory import LEAST_PIECE_BYTES, PIECE_BYTES, SendMemory
 
 _log = logging.getLogger("pegel.broker")
 
@@ -28,6 +30,8 @@ BATCHES_PER_SECOND_MIN = 100_000
 # A device that does not return the next piece within this time (seconds) hangs. The length of the
 # response has already been sent, so an error cannot be reported: the connection is closed.
 READ_TIMEOUT = 10.0
+# Copying less than this takes no longer than handing it to a thread.
+_DIRECT_BYTES_MIN = 256 << 10
 
 
 class LargeResponse:
@@ -36,6 +40,9 @@ class LargeResponse:
     This works with any transport: data in files is read piece by piece and written like the rest.
     Meanwhile the transport reports as soon as it has unsent data, and again when it has none. So
     ``send`` knows when the kernel has the last byte.
+
+    Unchecked data in the page cache goes past a plain transport, directly to its socket. Once the
+    socket is full, a small piece is written as usual, so that the transport waits for room.
     """
 
     def __init__(
@@ -60,6 +67,7 @@ class LargeResponse:
         self._taken = 0  # sent of the first piece, if that is a slice
         self._unsent: Buffer | None = None  # read from a file, but not sent yet
         self._piece: memoryview | None = None  # borrowed buffer for the current write
+        self._bytes_to_copy = 0  # through the transport, before the next direct send
         self._now = now
         self._batches_left = TURN_BATCHES  # to check before the next pause
         self._has_made_chunk = False  # in this turn; making one is enough work for a turn
@@ -105,7 +113,7 @@ class LargeResponse:
                 self._waits = True
                 asyncio.get_running_loop().call_soon(self._next_turn, self._now())
                 break
-            buffers = self._next()
+            buffers = self._next(transport)
             if buffers:
                 size = sum(map(len, buffers))
                 sent += size
@@ -142,20 +150,24 @@ class LargeResponse:
         self._memory.bytes += size - self._held
         self._held = size
 
-    def _next(self) -> list[Buffer]:
+    def _next(self, transport: asyncio.Transport) -> list[Buffer]:
         """The next piece of a slice, with the data in memory before and after it.
 
         The piece is left out while a device reads it or its check goes on, and if it is lost.
+        So is a piece that is sent directly, which begins once the data before it is written.
         """
         buffers = self._next_in_memory()
         if self._pieces:
             stored = self._pieces[0]
             assert isinstance(stored, FileSlice | Chunks)
-            data = (
-                self._next_of_file(stored)
-                if isinstance(stored, FileSlice)
-                else self._next_chunk(stored)
-            )
+            if isinstance(stored, Chunks):
+                data: Buffer | None = self._next_chunk(stored)
+            elif self._may_send_directly(stored) and (
+                buffers or self._send_directly(stored, transport)
+            ):
+                data = None
+            else:
+                data = self._next_of_file(stored)
             if data is not None:
                 buffers.append(data)
                 # Even a tiny write wakes the client, so combine them.
@@ -190,25 +202,61 @@ class LargeResponse:
         if stored.checked_bytes < self._taken + len(data):
             return None
         self._unsent = None
-        self._taken += len(data)
+        self._advance(stored, len(data))
+        return data
+
+    def _advance(self, stored: FileSlice, size: int) -> None:
+        self._taken += size
         if self._taken == len(stored):
             self._taken = 0
             self._pieces.popleft()
             stored.close()
-        return data
+
+    def _may_send_directly(self, stored: FileSlice) -> bool:
+        is_free = self._unsent is None and not self._bytes_to_copy
+        return is_free and stored.is_unchecked and len(stored) - self._taken >= _DIRECT_BYTES_MIN
+
+    def _send_directly(self, stored: FileSlice, transport: asyncio.Transport) -> bool:
+        """Begin to send the rest of the slice without a copy. False if that is not possible."""
+        try:
+            if transport.get_write_buffer_size() or not stored.is_cached_from(self._taken):
+                return False
+        except SliceLostError:  # The read that follows ends the response.
+            return False
+        socket = duplicate_socket(transport)
+        if socket is None:
+            return False
+        self._wait_for_disk()
+        stored.send(self._taken, socket, partial(self._on_sent, stored))
+        return True
+
+    def _on_sent(self, stored: FileSlice, size: int) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        if self._pieces:
+            if self._taken + size < len(stored):
+                # The socket is full. If it took nothing, sendfile may not work for this file.
+                self._bytes_to_copy = LEAST_PIECE_BYTES if size else PIECE_BYTES
+            self._advance(stored, size)
+            self._waits = False
+            self._go_on()
 
     def _read_piece(self, stored: FileSlice) -> Buffer | None:
         """Return the next piece if it is in the page cache; otherwise have the device read it."""
-        size = min(self._memory.piece_bytes(), len(stored) - self._taken)
+        most, self._bytes_to_copy = self._bytes_to_copy or PIECE_BYTES, 0
+        size = min(most, self._memory.piece_bytes(), len(stored) - self._taken)
         self._piece = self._memory.take_piece(size)
         if stored.fill_nowait(self._taken, self._piece):
             return self._piece
+        self._wait_for_disk()
+        stored.read(self._taken, size, self._on_read)
+        return None
+
+    def _wait_for_disk(self) -> None:
         self._waits = True
         self._timer = asyncio.get_running_loop().call_later(
             READ_TIMEOUT, self._give_up, "the disk does not answer"
         )
-        stored.read(self._taken, size, self._on_read)
-        return None
 
     def _on_read(self, data: Buffer | SliceLostError) -> None:
         if self._timer is not None:

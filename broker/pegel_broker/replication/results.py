@@ -142,6 +142,7 @@ class FetchPlan:
         "read_committed",
         "replica_epoch",
         "replica_id",
+        "takes_unchecked",
     )
 
     def __init__(
@@ -156,6 +157,7 @@ class FetchPlan:
         rack: str = "",
         allow_follower: bool = False,
         may_stay_on_former_leader: bool = True,
+        takes_unchecked: bool = False,
     ) -> None:
         self.items = items
         self.max_wait_ms = max_wait_ms
@@ -169,6 +171,8 @@ class FetchPlan:
         self.allow_follower = allow_follower
         # Whether a follower that has led keeps a consumer that has read all of its records.
         self.may_stay_on_former_leader = may_stay_on_former_leader
+        # Whether a follower offers to find the damage in batches that come from a file.
+        self.takes_unchecked = takes_unchecked
 
 
 class PartitionFetchResult:
@@ -179,6 +183,10 @@ class PartitionFetchResult:
 
     ``aborted`` lists the producer id and first offset of each aborted transaction in these records,
     for ``read_committed`` consumers. The function ``find_aborted`` supplies this list.
+
+    Below ``predictable_end``, a follower knows each batch's base offset and leader epoch, which no
+    checksum covers. So it can find any damage there, and a file is sent as it is
+    (``is_unchecked``).
     """
 
     __slots__ = (
@@ -188,12 +196,14 @@ class PartitionFetchResult:
         "error",
         "find_aborted",
         "high_watermark",
+        "is_unchecked",
         "last_stable_offset",
         "layout",
         "leader_epoch",
         "leader_id",
         "log_start_offset",
         "next_offset",
+        "predictable_end",
         "preferred_read_replica",
         "records",
         "size",
@@ -231,12 +241,17 @@ class PartitionFetchResult:
         # A result without records may be sent many times, so ``FetchedTopics`` keeps its bytes.
         self.encoded = b""
         self.layout = -1
+        self.predictable_end = -1
+        self.is_unchecked = False
 
     def take(self, found: ReadResult) -> None:
         """Fill in the records that were read."""
         self.records = found.records if found.stored is None else (found.stored,)
         self.size = found.size
         self.next_offset = found.next_offset
+        if found.stored is not None and found.next_offset <= self.predictable_end:
+            found.stored.leave_unchecked()
+            self.is_unchecked = True
         if self.find_aborted is not None and found.size:
             self.aborted = self.find_aborted(found.next_offset)
 

@@ -16,8 +16,7 @@ from __future__ import annotations
 MAX_ANSWER_MEMORY_BYTES = 4 << 20
 # Each connection reads this many bytes from a file at a time. With this size, a fetch costs no more
 # CPU than reading and writing everything at once. With half this size, a fetch would cost an eighth
-# more CPU. Using sendfile would halve the cost, but whenever the data is not in the page cache, it
-# would block the event loop and with it all other clients.
+# more CPU.
 PIECE_BYTES = 512 << 10
 # The number of bytes that a connection reads at a time once ``MAX_NODE_MEMORY_BYTES`` is reached.
 LEAST_PIECE_BYTES = 16 << 10

@@ -150,6 +150,7 @@ class _BreakableFile:
         self._disk = disk
         self.read_nowait = file.read_nowait
         self.fill_nowait = file.fill_nowait
+        self.send = file.send
         self.size = file.size
         self.close = file.close
 

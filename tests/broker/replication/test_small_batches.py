@@ -23,8 +23,8 @@ def _taken(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     monkeypatch.setattr(copying, "BATCHES_PER_TURN", 3)
     append, counts = PartitionLog.append_as_follower, []
 
-    def watched(log: PartitionLog, records: memoryview, most: int | None = None) -> object:
-        result = append(log, records, most)
+    def watched(log: PartitionLog, *arguments: object) -> object:
+        result = append(log, *arguments)
         counts.append(result.count)  # of one record each
         return result
 

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import closing
 
 from pegel.protocol.schema import Buffer
 from pegel.runtime.disks.disk import DiskResult
 from pegel.runtime.disks.retry import is_temporary
+from pegel.runtime.networks.network import Descriptor
 from pegel_broker.log.errors import CorruptLogError
 from pegel_broker.log.read.read_queue import ReadQueue
 from pegel_broker.log.segments.batch_check import BatchCheck
@@ -22,7 +24,8 @@ class FileSlice:
 
     The range consists of whole batches, all of which are below ``end_offset``. The sender reads
     the slice from front to back, and has each piece checked before it sends that piece. So a
-    response with a damaged batch is never completed.
+    response with a damaged batch is never completed. A slice that is left unchecked can go from the
+    page cache to a socket without a copy.
 
     The file stays open while a slice refers to it. So retention, compaction and topic deletion,
     which remove or replace files, do not affect a response that is being sent. A truncation, which
@@ -39,6 +42,7 @@ class FileSlice:
         "_reads",
         "_segment",
         "_size",
+        "is_unchecked",
     )
 
     def __init__(
@@ -53,6 +57,7 @@ class FileSlice:
         self._segment = segment
         self._position = batches.position
         self._size = size
+        self.is_unchecked = False
         self._end_offset = end_offset
         self._file = segment.reader
         directory.handles.hold_file(self._file)
@@ -71,6 +76,37 @@ class FileSlice:
         # The slice is still open at this point if the client disconnected before its response was
         # sent.
         self.close()
+
+    def leave_unchecked(self) -> None:
+        self.is_unchecked = True
+
+    def is_cached_from(self, start: int) -> bool:
+        """Whether the page cache has the first and the last byte of the rest, and so probably all.
+
+        Raises:
+            SliceLostError: as for ``fill_nowait``.
+        """
+        byte = memoryview(bytearray(1))
+        return self.fill_nowait(start, byte) and self.fill_nowait(self._size - 1, byte)
+
+    def send(self, start: int, to: Descriptor, done: Callable[[int], None]) -> None:
+        """Queue the rest for the socket, which is then closed. ``done`` gets the bytes sent.
+
+        A thread does that, because sendfile may wait for the device or for a write to the file.
+        """
+        file, handles = self._file, self._directory.handles
+        position, size = self._position + start, self._size - start
+
+        def send() -> int:
+            with closing(to):
+                return file.send(to.fileno(), position, size)
+
+        def on_sent(outcome: DiskResult[int]) -> None:
+            handles.let_file_go(file)
+            done(outcome.result())
+
+        handles.hold_file(file)
+        self._directory.sends.run(send, on_sent)
 
     def fill_nowait(self, start: int, buffer: memoryview) -> bool:
         """Fill ``buffer`` with the bytes of the slice from position ``start`` on.
@@ -114,7 +150,7 @@ class FileSlice:
     @property
     def checked_bytes(self) -> int:
         """How much of the slice may be sent."""
-        return self._batches.position - self._position
+        return self._size if self.is_unchecked else self._batches.position - self._position
 
     def check(self, start: int, piece: Buffer, most: int) -> int:
         """Check up to ``most`` further batches of the piece at ``start``; return their number.
@@ -122,6 +158,8 @@ class FileSlice:
         Raises:
             SliceLostError: a batch is damaged.
         """
+        if self.is_unchecked:
+            return 0
         assert start <= self.checked_bytes
         before = self._batches.batches
         try:

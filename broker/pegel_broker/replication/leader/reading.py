@@ -13,6 +13,7 @@ from pegel.runtime import Clock
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.partition_log import AT_ONCE_BYTES, PartitionLog
 from pegel_broker.log.read.empty_batches import skip_empty_batches
+from pegel_broker.log.read.file_reader import Reading
 from pegel_broker.log.results import ReadResult
 from pegel_broker.log.state import LogState
 from pegel_broker.replication.leader.authority import Authority
@@ -160,7 +161,6 @@ class FetchReader:
         *,
         limit: int,
         all_in_memory: bool = False,
-        skips_empty: bool = False,
         response_bytes: int = _UNLIMITED_BYTES,
     ) -> None:
         """Add the records below offset ``limit`` to ``result``, or an error if the read fails."""
@@ -172,29 +172,8 @@ class FetchReader:
         if room <= 0 and self.size:
             result.next_offset = offset
             return
-        sending = self._context.sending
-        allowed = sending.filtered_bytes() if skips_empty else sending.answer_bytes()
-        memory = _UNLIMITED_BYTES if all_in_memory else allowed - self._in_memory
-        room, memory, min_one = max(room, 0), max(memory, 0), self.size == 0
-        # Only batches in memory can be left out. If the response may hold no more, the read is so
-        # small that only a single large batch stays in its file.
-        is_in_memory = skips_empty and memory >= _SMALL_READ_BYTES
-        if skips_empty:
-            room = min(room, max(memory, _SMALL_READ_BYTES))
         try:
-            if skips_empty:
-                read_from = partial(
-                    log.read,
-                    max_bytes=room,
-                    limit_offset=limit,
-                    min_one=min_one,
-                    memory_bytes=None if is_in_memory else memory,
-                )
-                read = skip_empty_batches(read_from(offset), read_from)
-            else:
-                read = log.read(
-                    offset, room, limit_offset=limit, min_one=min_one, memory_bytes=memory
-                )
+            read, room, is_held = self._read_log(log, offset, max(room, 0), limit, all_in_memory)
         except LogError as refused:
             result.error, self.urgent = refused.code, True
             return
@@ -205,7 +184,7 @@ class FetchReader:
             # Reserve space in the response for the maximum number of bytes that this read may
             # return.
             self.size += max(room, 1)
-            if is_in_memory or room <= AT_ONCE_BYTES:  # larger reads stay in their files
+            if is_held or room <= AT_ONCE_BYTES:  # larger reads stay in their files
                 self._in_memory += room
             return
         result.take(read)
@@ -216,11 +195,45 @@ class FetchReader:
             # More records are available than fit into this response, so do not wait for min_bytes.
             self.urgent = True
 
+    def _read_log(
+        self, log: PartitionLog, offset: int, room: int, limit: int, all_in_memory: bool
+    ) -> tuple[Reading, int, bool]:
+        """Begin to read up to ``room`` bytes. Raises LogError.
+
+        Returns the read, its limit in bytes, and whether it goes into memory whatever its size.
+        """
+        allowed = self._context.sending.answer_bytes()
+        memory = _UNLIMITED_BYTES if all_in_memory else max(allowed - self._in_memory, 0)
+        min_one = self.size == 0
+        read = log.read(offset, room, limit_offset=limit, min_one=min_one, memory_bytes=memory)
+        return read, room, False
+
 
 class ConsumerReader(FetchReader):
     """Reads committed records, from the leader or a follower."""
 
     __slots__ = ()
+
+    def _read_log(
+        self, log: PartitionLog, offset: int, room: int, limit: int, all_in_memory: bool
+    ) -> tuple[Reading, int, bool]:
+        """Leave out the batches that compaction has emptied, which is only possible in memory.
+
+        If the response may hold no more, the read is so small that only a single large batch stays
+        in its file.
+        """
+        if not log.state.has_gaps:
+            return super()._read_log(log, offset, room, limit, all_in_memory)
+        memory = max(self._context.sending.filtered_bytes() - self._in_memory, 0)
+        is_held, room = memory >= _SMALL_READ_BYTES, min(room, max(memory, _SMALL_READ_BYTES))
+        read_from = partial(
+            log.read,
+            max_bytes=room,
+            limit_offset=limit,
+            min_one=self.size == 0,
+            memory_bytes=None if is_held else memory,
+        )
+        return skip_empty_batches(read_from(offset), read_from), room, is_held
 
     def read(
         self, number: int, item: FetchItem, replica: LocalReplica | None
@@ -281,7 +294,7 @@ class ConsumerReader(FetchReader):
                 return result
         if item.fetch_offset == limit == log.state.log_end_offset:
             return result
-        self._add_records(number, item, log, result, limit=limit, skips_empty=log.state.has_gaps)
+        self._add_records(number, item, log, result, limit=limit)
         if were_held_back and result.next_offset >= limit:
             self.catching_up.append(replica)
         return result
@@ -309,6 +322,10 @@ class FollowerReader(FetchReader):
             return result
         in_sync = follower in core.state.isr
         if item.fetch_offset != log.log_end_offset:
+            if self.plan.takes_unchecked and item.last_fetched_epoch >= 0 and not log.has_gaps:
+                _, result.predictable_end = replica.log.end_offset_for_epoch(
+                    item.last_fetched_epoch
+                )
             if item.max_bytes == NO_ROOM_BYTES == self.plan.max_bytes:
                 # The follower's disk is full, so send no records. Do an empty read anyway, because
                 # it returns an error if the follower's fetch offset has been deleted here.

@@ -11,11 +11,13 @@ from __future__ import annotations
 import uuid
 from typing import TYPE_CHECKING, Generic
 
+from pegel.protocol.api_keys import FIRST_OWN_TAG
 from pegel.protocol.schema import (
     Message,
     Records,
     Struct,
     array,
+    boolean,
     int8,
     int16,
     int32,
@@ -85,6 +87,8 @@ class FetchRequest(Message, Generic[Requested]):
     topics: Requested = array(FetchTopic, "0+", own_reader=True)
     forgotten_topics_data: list[ForgottenTopic] = array(ForgottenTopic, "7+")
     rack_id: str = string("11+")
+    # Only Pegel's followers send this. They check records that are marked ``is_unchecked``.
+    takes_unchecked: bool = boolean("12+", tag=FIRST_OWN_TAG)
 
 
 class EpochEndOffset(Struct):
@@ -121,6 +125,9 @@ class PartitionData(Struct):
     )
     preferred_read_replica: int = int32("11+", -1)
     records: Records = records_("0+", nullable="0+")
+    # The leader has sent its file as it is. Unless that is damaged, the batches are whole, and
+    # continue the follower's log without a gap and in the same leader epoch.
+    is_unchecked: bool = boolean("12+", tag=FIRST_OWN_TAG)
 
 
 class FetchableTopicResponse(Struct):

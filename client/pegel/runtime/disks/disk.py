@@ -69,6 +69,14 @@ class File(Protocol):
         """Fill ``buffer`` from ``offset`` on; False where ``read_nowait`` would return None."""
         ...
 
+    def send(self, socket_fd: int, offset: int, size: int) -> int:
+        """Pass up to ``size`` bytes to a non-blocking socket without a copy; return how many.
+
+        The socket refers to the file's pages, so a later change of those may reach the peer.
+        Any error gives 0, because only a read or a write can tell whose error it is.
+        """
+        ...
+
     def write_at(self, offset: int, data: Buffer) -> None: ...
 
     def truncate(self, size: int) -> None: ...
@@ -366,6 +374,12 @@ class RealFile:
             return False
         # Otherwise partly cached, or at the end of the file: the queue will find out which.
         return got == len(buffer)
+
+    def send(self, socket_fd: int, offset: int, size: int) -> int:
+        try:
+            return os.sendfile(socket_fd, self._fd, offset, size)
+        except OSError:
+            return 0
 
     def write_at(self, offset: int, data: Buffer) -> None:
         rest = memoryview(data)

@@ -75,6 +75,29 @@ def unacknowledged_bytes(transport: asyncio.WriteTransport) -> int:
     return waiting
 
 
+class Descriptor(Protocol):
+    """An open socket, for system calls that take its number."""
+
+    def fileno(self) -> int: ...
+
+    def close(self) -> None: ...
+
+
+def duplicate_socket(transport: asyncio.BaseTransport) -> Descriptor | None:
+    """Return a copy of the socket, to which a thread may write while the transport does not.
+
+    Returns None if the transport encrypts or delays its data, or if no descriptor is free.
+    """
+    connected = transport.get_extra_info("socket")
+    if connected is None or transport.get_extra_info("is_layered"):
+        return None
+    try:
+        duplicate: Descriptor = connected.dup()
+    except OSError:
+        return None
+    return duplicate
+
+
 def discard_unsent(transport: asyncio.BaseTransport) -> None:
     """Make the kernel discard unsent data when the connection is closed.
 
