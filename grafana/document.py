@@ -33,9 +33,8 @@ _HEAD = """\
 `make docs` generates this page from the declarations in the code; `pegel server --list-metrics`
 prints the first part.
 
-Every node with an HTTP listener serves its metrics at `/metrics`, in Prometheus' text format or in
-OpenMetrics, whichever the request asks for. For `pegel server`, `--http HOST:PORT` sets the
-address (default port 9644); the nodes of `pegel up --brokers 3` serve them on ports 9098 to 9100.
+A node with an `http.listener` (default port 9644) serves `/metrics`, in Prometheus' text format or
+in OpenMetrics. The nodes of `pegel up` do so on ports 9098 to 9100.
 The labels `cluster`, `job` and `instance` come from the scrape configuration.
 
 A metric whose name ends in `_total` is a counter. Any other is a gauge, unless it is marked as a
@@ -49,10 +48,9 @@ _MEASURED = """\
 Series beyond a limit are left out and counted in `pegel_metrics_series_dropped`; totals still
 include them.
 
-**Size.** A node with 1,000 replicas that leads a third of them exports 7,495 series: 470 kB, or
+A node with 1,000 replicas that leads a third of them exports 7,495 series: 470 kB, or
 33 kB compressed (responses are compressed only for other hosts).
-
-**Time.** A response is written on a thread, in pieces, so that the event loop can run in between.
+A response is written on a thread, in pieces, so that the event loop can run in between.
 """
 
 

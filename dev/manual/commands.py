@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 import click
 
-from dev.manual.prose import inline, paragraphs
+from dev.manual.prose import fenced, inline, paragraphs
 from pegel_tools.cli.main import pegel
 
 _HEAD = """\
@@ -167,15 +167,18 @@ def _description(context: click.Context) -> Iterator[str]:
     for paragraph in paragraphs(command.help):
         if paragraph == _PATTERN:
             yield "Names may be [patterns](#conventions)."
-        elif not (_is_example(paragraph) and previous.endswith(".")):  # else a sentence needs it
+        elif paragraph.startswith("```") and "pegel " in paragraph and previous.endswith("."):
+            yield _formats_in(paragraph)
+        else:  # also a block that completes a sentence
             yield paragraph
         previous = "." if paragraph.startswith("```") else paragraph
 
 
-def _is_example(paragraph: str) -> bool:
-    """Whether a block only calls commands. One that shows JSON, or its keys, explains a format."""
-    calls_pegel = paragraph.startswith("```") and "pegel " in paragraph
-    return calls_pegel and not re.search(r"jq |[{]", paragraph)
+def _formats_in(examples: str) -> str:
+    """Keep the examples that show JSON or its keys. The others only combine listed options."""
+    commands = re.split(r"\n(?! )", examples)[1:-1]
+    kept = [one for one in commands if re.search(r"jq |[{]", one)]
+    return fenced("\n".join(kept)) if kept else ""
 
 
 def _code(names: Iterable[str]) -> str:

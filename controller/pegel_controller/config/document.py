@@ -36,7 +36,7 @@ A node also starts with a `server.properties` written for Apache Kafka. If the f
 anything that Pegel does not support, the node does not start, and reports all such settings
 together.
 
-[`pegel cluster configs`](commands.md#pegel-cluster-configs) also changes log levels.
+To change a log level, run `pegel cluster configs ID --loggers --set pegel.broker=DEBUG`.
 
 ## How values are read
 
