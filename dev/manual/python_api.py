@@ -33,7 +33,7 @@ _HEAD = """\
 - A subclass has the members of its base class too, so every error has `code` and `retriable`.
 - A method without a signature has no arguments of its own, and one without `->` returns `None`.
   An argument whose default is `None` accepts `None`.
-- An argument without a type has that of its default, or else its usual type:"""
+- An argument without a type has that of its default. With no default or `None`, it is:"""
 # Each with a pattern for the modules that define its entries. The last that matches applies.
 _SECTIONS = {
     "Clients, producers and consumers": r"",
