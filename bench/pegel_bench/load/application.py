@@ -276,14 +276,10 @@ class _Application:
     def _tell(self) -> None:
         result = self._result
         result.is_throttled |= any(producer.is_throttled() for producer in self._producers)
-        self._control.progress(
-            "measure" if result.sent else "warm-up",
-            sent=result.sent,
-            acknowledged=result.acknowledged,
-            bytes=result.bytes,
-            failed=result.failed,
-            buckets=self._acknowledged.buckets,
-            latency_sum=self._acknowledged.total,
+        self._control.tell(
+            result,
+            self._acknowledged,
+            is_measuring=bool(result.sent),
             end_to_end_buckets=self._consumed.buckets,
             end_to_end_sum=self._consumed.total,
         )

@@ -9,6 +9,9 @@ import sys
 import time
 from typing import Any
 
+from pegel_bench.load.latencies import Latencies
+from pegel_bench.load.spec import LoadResult
+
 PROGRESS_EVERY = 0.25
 
 
@@ -61,6 +64,21 @@ class Control:
         self.progress_due = time.perf_counter() + PROGRESS_EVERY
         self.emit("progress", phase=phase, at=time.perf_counter(), **figures)
         self.poll()
+
+    def tell(
+        self, result: LoadResult, latencies: Latencies, *, is_measuring: bool, **more: object
+    ) -> None:
+        """Report the progress of a load that writes records, with ``more`` figures of its own."""
+        self.progress(
+            "measure" if is_measuring else "warm-up",
+            sent=result.sent,
+            acknowledged=result.acknowledged,
+            bytes=result.bytes,
+            failed=result.failed,
+            buckets=latencies.buckets,
+            latency_sum=latencies.total,
+            **more,
+        )
 
     def emit(self, event: str, **fields: object) -> None:
         line = json.dumps({"event": event, **fields}) + "\n"

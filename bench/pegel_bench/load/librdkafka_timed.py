@@ -268,15 +268,7 @@ class _TimedProduce:
             self._poll(_IDLE_WAIT)
 
     def _tell(self) -> None:
-        result = self._result
         consumed = {} if self._reader is None else self._reader.progress()
-        self._control.progress(
-            "measure" if self._began else "warm-up",
-            sent=result.sent,
-            acknowledged=result.acknowledged,
-            bytes=result.bytes,
-            failed=result.failed,
-            buckets=self._latencies.buckets,
-            latency_sum=self._latencies.total,
-            **consumed,
+        self._control.tell(
+            self._result, self._latencies, is_measuring=bool(self._began), **consumed
         )

@@ -232,17 +232,7 @@ class RawProduce:
         return self.control.stopped
 
     def _tell(self) -> None:
-        r = self.result
-        self.control.progress(
-            "measure" if self._measuring else "warm-up",
-            sent=r.sent,
-            acknowledged=r.acknowledged,
-            bytes=r.bytes,
-            failed=r.failed,
-            buckets=self.latencies.buckets,
-            latency_sum=self.latencies.total,
-            **self._more(),
-        )
+        self.control.tell(self.result, self.latencies, is_measuring=self._measuring, **self._more())
 
     def _more(self) -> dict[str, object]:
         """Additional progress figures (for subclasses)."""

@@ -149,13 +149,4 @@ class _Transacting:
             await asyncio.sleep(min(0.25, max(0.0, self._begins - now) or 0.25))
 
     def _tell(self, *, is_measuring: bool) -> None:
-        result = self._result
-        self._control.progress(
-            "measure" if is_measuring else "warm-up",
-            sent=result.sent,
-            acknowledged=result.acknowledged,
-            bytes=result.bytes,
-            failed=result.failed,
-            buckets=self._latencies.buckets,
-            latency_sum=self._latencies.total,
-        )
+        self._control.tell(self._result, self._latencies, is_measuring=is_measuring)
