@@ -476,30 +476,20 @@ class AsyncClient:
         deserializers = Deserializers(key_deserializer, value_deserializer)
         closed = WeakSet(producer for producer in self._producers if producer._closed)
         transaction_wait = partial(_transaction_wait, self._producers, closed)
+        kind: Callable[..., Consumer[K, V]] = Consumer
         if interceptors:
-            consumer: Consumer[K, V] = InterceptedConsumer(
-                cluster=self._cluster,
-                topics=subscribed,
-                partitions=assigned,
-                options=options,
-                hooks=hooks,
-                heartbeat_runner=heartbeat_runner,
-                deserializers=deserializers,
-                transaction_wait=transaction_wait,
-                interceptors=interceptors,
-                info=ClientInfo(self._cluster, self._bootstrap, group),
-            )
-        else:
-            consumer = Consumer(
-                cluster=self._cluster,
-                topics=subscribed,
-                partitions=assigned,
-                options=options,
-                hooks=hooks,
-                heartbeat_runner=heartbeat_runner,
-                deserializers=deserializers,
-                transaction_wait=transaction_wait,
-            )
+            info = ClientInfo(self._cluster, self._bootstrap, group)
+            kind = partial(InterceptedConsumer, interceptors=interceptors, info=info)
+        consumer = kind(
+            cluster=self._cluster,
+            topics=subscribed,
+            partitions=assigned,
+            options=options,
+            hooks=hooks,
+            heartbeat_runner=heartbeat_runner,
+            deserializers=deserializers,
+            transaction_wait=transaction_wait,
+        )
         self._readers.add(consumer)
         return consumer
 

@@ -152,6 +152,11 @@ def _check_counts(options: object, *names: str) -> None:
             raise ValueError(f"{name} must not be negative or above {2**31 - 1}, but is {value}")
 
 
+def _check_choice(options: object, name: str, *words: str) -> None:
+    if (value := getattr(options, name)) not in set(words):
+        raise ValueError(f"{name} must be {', '.join(words[:-1])} or {words[-1]}, not {value!r}")
+
+
 def _round_down(options: object, *names: str, most: int = 2**31 - 1) -> None:
     """Convert options such as 1e7, because requests and compiled code need integers."""
     for name in names:
@@ -208,10 +213,7 @@ class ProducerOptions:
             object.__setattr__(self, "acks", parse_acks(self.acks))
         self._check_transactions()
         _check_times(self, "linger_ms", "delivery_timeout")
-        if self.compression not in {"none", "gzip", "snappy", "lz4", "zstd"}:
-            raise ValueError(
-                f"compression must be none, gzip, snappy, lz4 or zstd, not {self.compression!r}"
-            )
+        _check_choice(self, "compression", "none", "gzip", "snappy", "lz4", "zstd")
         self._check_level()
         _check_counts(self, "max_in_flight", "request_bytes")
         _round_down(self, "acks", "batch_bytes", "request_bytes", "max_in_flight")
@@ -354,14 +356,8 @@ class ConsumerOptions:
         self._check_group()
         if self.offset_reset is None:
             object.__setattr__(self, "offset_reset", "earliest" if self.group else "latest")
-        if self.offset_reset not in {"earliest", "latest", "none"}:
-            raise ValueError(
-                f"offset_reset must be earliest, latest or none, not {self.offset_reset!r}"
-            )
-        if self.isolation not in {"read_uncommitted", "read_committed"}:
-            raise ValueError(
-                f"isolation must be read_uncommitted or read_committed, not {self.isolation!r}"
-            )
+        _check_choice(self, "offset_reset", "earliest", "latest", "none")
+        _check_choice(self, "isolation", "read_uncommitted", "read_committed")
         _round_down(self, "min_bytes", "fetch_bytes", "partition_fetch_bytes", "prefetch_bytes")
         _check_counts(self, "min_bytes", "fetch_bytes")
         if min(self.fetch_bytes, self.partition_fetch_bytes, self.prefetch_bytes) <= 0:
@@ -380,8 +376,7 @@ class ConsumerOptions:
                 f"assignors must be one or more of {', '.join(known)}, not {self.assignors!r}"
             )
         self._check_protocol()
-        if self.commit not in {"batch", "manual", "none"}:
-            raise ValueError(f"commit must be batch, manual or none, not {self.commit!r}")
+        _check_choice(self, "commit", "batch", "manual", "none")
         if self.instance_id is not None and not (self.group and self.instance_id):
             raise ValueError("an instance_id cannot be empty, and needs a group")
         if not 0 < self.heartbeat_interval < self.session_timeout:

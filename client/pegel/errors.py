@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Mapping
 from contextvars import ContextVar
 
-from pegel.protocol.errors import ErrorCode
+from pegel.protocol.errors import ErrorCode, Result
 from pegel.protocol.fixed_texts import is_unnamed_denial, missing_right, why_fenced
 
 
@@ -392,6 +392,13 @@ def broker_error(
         text = f"the write was fenced, and not stored: {why}"
         return RecordFencedError(f"{what}: {text} ({error_name(code)})", known)
     return _BY_CODE.get(known, BrokerError)(f"{what}: {text} ({error_name(code)})", known)
+
+
+def check_result(result: Result, what: str, *, needs: str = "", name: str = "") -> None:
+    """Raise the ``broker_error`` of a response, or of a part of one, if it has an error code."""
+    if result.error_code:
+        detail = getattr(result, "error_message", None)
+        raise broker_error(result.error_code, what, detail, needs=needs, name=name)
 
 
 def allowing(right: str, user: str = "") -> str:

@@ -36,10 +36,10 @@ class Facade:
 FACADES = (
     Facade(
         "sync/admin.py", "Admin", "admin.admin.Admin",
-        ("admin/admin.py", "admin/features.py", "admin/groups.py", "admin/quorum.py",
-         "admin/quotas.py", "admin/reassignments.py", "admin/records.py", "admin/rights.py",
-         "admin/transactions.py", "admin/users.py"),
-        "Admin calls of one client",
+        ("admin/admin.py", "admin/events.py", "admin/features.py", "admin/groups.py",
+         "admin/quorum.py", "admin/quotas.py", "admin/reassignments.py", "admin/records.py",
+         "admin/replica_checks.py", "admin/rights.py", "admin/transactions.py", "admin/users.py"),
+        "Admin calls of one client", "from pegel.admin.events import EventPage\n",
     ),
     Facade(
         "sync/producer.py", "Producer", "producer.producer.Producer", ("producer/producer.py",),
@@ -388,8 +388,9 @@ DUNDERS = {"__aenter__", "__aexit__", "__aiter__", "__anext__"}
 
 
 BASES = (
-    "Exclusive", "FeatureAdmin", "GroupAdmin", "QuorumAdmin", "QuotaAdmin", "ReassignmentAdmin",
-    "RecordAdmin", "RightsAdmin", "TransactionAdmin", "UserAdmin",
+    "EventAdmin", "Exclusive", "FeatureAdmin", "GroupAdmin", "QuorumAdmin", "QuotaAdmin",
+    "ReassignmentAdmin", "RecordAdmin", "ReplicaCheckAdmin", "RightsAdmin", "TransactionAdmin",
+    "UserAdmin",
 )  # fmt: skip
 
 

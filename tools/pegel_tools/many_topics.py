@@ -88,7 +88,6 @@ class ManyTopics:
                 response = await self._admin._ask_controller(
                     request,
                     creating.CreateTopicsResponse,
-                    lambda answer: [one.error_code for one in answer.topics],
                     timeout=self._timeout,
                     min_version=4 if defaults else 0,
                 )
@@ -113,7 +112,6 @@ class ManyTopics:
                     timeout_ms=brokers_share_ms(self._timeout),
                 ),
                 deleting.DeleteTopicsResponse,
-                lambda answer: [one.error_code for one in answer.responses],
                 timeout=self._timeout,
             )
             results = {one.name or "": one for one in response.responses}
@@ -134,7 +132,6 @@ class ManyTopics:
                     timeout_ms=brokers_share_ms(self._timeout),
                 ),
                 growing.CreatePartitionsResponse,
-                lambda answer: [one.error_code for one in answer.results],
                 timeout=self._timeout,
             )
             return _Response({one.name: one for one in response.results}, response.throttle_time_ms)

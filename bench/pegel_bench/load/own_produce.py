@@ -41,7 +41,7 @@ def _batch_bytes(spec: ProduceLoad) -> int:
     # Compute the size from placeholders of the mean record size. A sample of a payload file's
     # lines could be much shorter than the mean, and would make the limit too small.
     call = [bytes(spec.record_bytes)] * spec.batch_records
-    call_bytes = sum(record_sizes(call, None, None))
+    call_bytes = sum(record_sizes(call, None, ()))
     if not spec.batch_bytes:
         return max(16 * 1024, call_bytes)
     # A full batch contains exactly one call, without part of the next.
@@ -272,15 +272,7 @@ class _OwnProduce:
     def _tell(self) -> None:
         r = self._result
         r.is_throttled |= any(producer.is_throttled() for producer in self._producers)
-        self._control.progress(
-            "measure" if self._measuring else "warm-up",
-            sent=r.sent,
-            acknowledged=r.acknowledged,
-            bytes=r.bytes,
-            failed=r.failed,
-            buckets=self._latencies.buckets,
-            latency_sum=self._latencies.total,
-        )
+        self._control.tell(r, self._latencies, is_measuring=self._measuring)
 
     def _await_replicas(self) -> None:
         """With acks=0 and 1, brokers still have work to do after the last response, if any."""

@@ -69,6 +69,5 @@ async def _remove_members(client: pegel.AsyncClient, group: str) -> None:
     await Coordinator(client._cluster, group).ask(
         LeaveGroupRequest(group_id=group, members=members),
         LeaveGroupResponse,
-        lambda answer: answer.error_code,
         timeout=ADMIN_TIMEOUT,
     )

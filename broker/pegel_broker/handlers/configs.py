@@ -270,7 +270,7 @@ async def alter_configs(request: Request[full.AlterConfigsRequest]) -> full.Alte
         responses=await _alter(
             request,
             resources,
-            full.AlterConfigsResourceResponse,
+            incremental.AlterConfigsResourceResponse,
             validate_only=message.validate_only,
             replace=True,
         )

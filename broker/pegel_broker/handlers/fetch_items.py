@@ -10,11 +10,10 @@ from typing import Final
 from uuid import UUID
 
 from pegel.protocol.codec import skip_tagged_fields
-from pegel.protocol.compiler import LENIENT_STRING_MAX
 from pegel.protocol.errors import ProtocolError
 from pegel.protocol.messages.fetch import STORED_OFFSET_TAG, FetchRequest
 from pegel.protocol.schema import NULL_UUID
-from pegel.protocol.wire import read_unsigned_varint, refuse_elements, uuid_of
+from pegel.protocol.wire import NAME_ERRORS, read_unsigned_varint, refuse_elements, uuid_of
 from pegel_broker.replication.leader.fetch_session import FINAL_EPOCH
 from pegel_broker.replication.results import FetchItem
 
@@ -67,8 +66,7 @@ class FetchItems:
                 name, topic_id, size = "", uuid_of(data[at : at + 16]), 16
             else:
                 size, at = _length(frame, at, 2, is_flexible)
-                errors = "replace" if size <= LENIENT_STRING_MAX else "strict"
-                name, topic_id = data[at : at + size].decode("utf-8", errors), NULL_UUID
+                name, topic_id = data[at : at + size].decode("utf-8", NAME_ERRORS), NULL_UUID
             partitions, at = _length(frame, at + size, 4, is_flexible)
             elements_left -= 1 + partitions
             if elements_left < 0:

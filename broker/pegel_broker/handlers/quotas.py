@@ -18,7 +18,6 @@ from pegel.protocol.messages.describe_client_quotas import (
     DescribeClientQuotasResponse,
     ValueData,
 )
-from pegel.protocol.messages.describe_client_quotas import EntityData as DescribedEntity
 from pegel.protocol.messages.describe_client_quotas import EntryData as DescribedEntry
 from pegel.protocol.messages.describe_throttled import (
     DescribeThrottledRequest,
@@ -52,8 +51,7 @@ def describe_quotas(request: Request[DescribeClientQuotasRequest]) -> DescribeCl
         entries=[
             DescribedEntry(
                 entity=[
-                    DescribedEntity(entity_type=kind, entity_name=name)
-                    for kind, name in sorted(entity)
+                    EntityData(entity_type=kind, entity_name=name) for kind, name in sorted(entity)
                 ],
                 values=[ValueData(key=key, value=value) for key, value in limits.items()],
             )

@@ -9,14 +9,14 @@ from __future__ import annotations
 import asyncio
 import math
 import uuid
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Protocol, SupportsIndex, TypeVar
 
-from pegel.admin import events
-from pegel.admin.base import brokers_share_ms, soon_known
-from pegel.admin.events import EventPage
+from pegel.admin.base import brokers_share_ms, only_in_pegel, soon_known
+from pegel.admin.events import EventAdmin
 from pegel.admin.features import FeatureAdmin
 from pegel.admin.groups import GroupAdmin
 from pegel.admin.levels import PartitionLevel, levels_of
@@ -25,7 +25,7 @@ from pegel.admin.quorum import QuorumAdmin
 from pegel.admin.quotas import QuotaAdmin
 from pegel.admin.reassignments import ReassignmentAdmin
 from pegel.admin.records import RecordAdmin
-from pegel.admin.replica_checks import follow_check
+from pegel.admin.replica_checks import ReplicaCheckAdmin
 from pegel.admin.rights import RightsAdmin
 from pegel.admin.transactions import TransactionAdmin
 from pegel.admin.types import (
@@ -42,7 +42,6 @@ from pegel.admin.types import (
     LogDirReplica,
     NodeDescription,
     PartitionDescription,
-    ReplicaCheck,
     TopicDescription,
     TopicList,
 )
@@ -50,20 +49,20 @@ from pegel.admin.users import UserAdmin
 from pegel.arguments.checks import check_text
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
+from pegel.cluster.request_splitting import by_topic, in_portions
 from pegel.cluster.unanswered import needing_controller
 from pegel.errors import (
     PegelError,
     TopicExistsError,
     TopicNotFoundError,
-    UnsupportedFeatureError,
     UnsupportedVersionError,
     broker_error,
+    check_result,
     error_name,
     left_out,
     meaning,
 )
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.check_replica import CheckReplicaResponse
 from pegel.protocol.messages.create_partitions import (
     CreatePartitionsRequest,
     CreatePartitionsResponse,
@@ -81,27 +80,18 @@ from pegel.protocol.messages.delete_topics import (
     DeleteTopicsResponse,
     DeleteTopicState,
 )
-from pegel.protocol.messages.describe_cluster import (
-    DescribeClusterRequest,
-    DescribeClusterResponse,
-)
+from pegel.protocol.messages.describe_cluster import DescribeClusterRequest, DescribeClusterResponse
 from pegel.protocol.messages.describe_configs import (
     DescribeConfigsRequest,
     DescribeConfigsResource,
     DescribeConfigsResponse,
 )
-from pegel.protocol.messages.describe_levels import (
-    DescribeLevelsRequest,
-    DescribeLevelsResponse,
-)
+from pegel.protocol.messages.describe_levels import DescribeLevelsRequest, DescribeLevelsResponse
 from pegel.protocol.messages.describe_log_dirs import (
     DescribeLogDirsRequest,
     DescribeLogDirsResponse,
 )
-from pegel.protocol.messages.describe_nodes import (
-    DescribeNodesRequest,
-    DescribeNodesResponse,
-)
+from pegel.protocol.messages.describe_nodes import DescribeNodesRequest, DescribeNodesResponse
 from pegel.protocol.messages.elect_leaders import (
     ElectLeadersRequest,
     ElectLeadersResponse,
@@ -133,12 +123,14 @@ R = TypeVar("R", bound=_TopicResult)
 
 
 class Admin(
+    EventAdmin,
     FeatureAdmin,
     GroupAdmin,
     QuorumAdmin,
     QuotaAdmin,
     ReassignmentAdmin,
     RecordAdmin,
+    ReplicaCheckAdmin,
     RightsAdmin,
     TransactionAdmin,
     UserAdmin,
@@ -197,11 +189,7 @@ class Admin(
         defaults = not assignment and -1 in {partitions, replication}
         try:
             response = await self._ask_controller(
-                request,
-                CreateTopicsResponse,
-                lambda r: [t.error_code for t in r.topics],
-                timeout=wait,
-                min_version=4 if defaults else 0,
+                request, CreateTopicsResponse, timeout=wait, min_version=4 if defaults else 0
             )
         except UnsupportedVersionError:
             if not defaults:
@@ -233,12 +221,7 @@ class Admin(
             topic_names=[name],
             timeout_ms=brokers_share_ms(wait),
         )
-        response = await self._ask_controller(
-            request,
-            DeleteTopicsResponse,
-            lambda r: [t.error_code for t in r.responses],
-            timeout=wait,
-        )
+        response = await self._ask_controller(request, DeleteTopicsResponse, timeout=wait)
         _of_topic(name, response.responses, needs="delete")
         self._cluster.metadata.view.forget(name)
 
@@ -264,12 +247,7 @@ class Admin(
             validate_only=validate_only,
             timeout_ms=brokers_share_ms(wait),
         )
-        response = await self._ask_controller(
-            request,
-            CreatePartitionsResponse,
-            lambda r: [t.error_code for t in r.results],
-            timeout=wait,
-        )
+        response = await self._ask_controller(request, CreatePartitionsResponse, timeout=wait)
         _of_topic(name, response.results, needs="alter")
         self._cluster.metadata.request_refresh()
 
@@ -309,24 +287,11 @@ class Admin(
             list_offsets(self._cluster, dict.fromkeys(led, EARLIEST), timeout=wait),
             list_offsets(self._cluster, dict.fromkeys(led, LATEST), timeout=wait),
         )
-        partitions: list[PartitionDescription] = []
-        for p in topic.partitions:
-            tp = TopicPartition(topic.name, p.partition)
-            start, end = starts.get(tp), ends.get(tp)
-            partitions.append(
-                PartitionDescription(
-                    partition=p.partition,
-                    leader=p.leader,
-                    leader_epoch=p.leader_epoch,
-                    replicas=p.replicas,
-                    isr=p.isr,
-                    offline_replicas=p.offline_replicas,
-                    eligible_leader_replicas=p.eligible_leader_replicas,
-                    start_offset=None if start is None else start.offset,
-                    end_offset=None if end is None else end.offset,
-                )
-            )
-        return TopicDescription(topic.name, topic.topic_id, topic.is_internal, tuple(partitions))
+        partitions = {p.partition: p for p in topic.partitions}
+        for tp in led:
+            one, start, end = partitions[tp.partition], starts[tp].offset, ends[tp].offset
+            partitions[tp.partition] = replace(one, start_offset=start, end_offset=end)
+        return replace(topic, partitions=tuple(partitions.values()))
 
     @soon_known
     async def describe_config(
@@ -355,24 +320,12 @@ class Admin(
             include_documentation=documentation,
         )
         wait = self._timeout(timeout)
-        if broker is not None:
-            response = await self._ask_broker(broker, request, DescribeConfigsResponse, wait)
-        else:
-            response = await self._cluster.ask_any(
-                request, DescribeConfigsResponse, timeout=wait, attempt_timeout=wait / 3
-            )
+        response = await self._ask_broker(broker, request, DescribeConfigsResponse, wait)
         if not response.results:
             raise left_out(_whose(kind, name))
         entries: list[ConfigEntry] = []
         for result in response.results:
-            if result.error_code:
-                raise broker_error(
-                    result.error_code,
-                    _whose(kind, name),
-                    result.error_message or None,
-                    needs="describe-configs",
-                    name=name,
-                )
+            check_result(result, _whose(kind, name), needs="describe-configs", name=name)
             entries += [
                 ConfigEntry(
                     c.name,
@@ -420,25 +373,13 @@ class Admin(
         )
         wait = self._timeout(timeout)
         with needing_controller(self._cluster, is_change=not validate_only, node_id=broker):
-            if broker is not None:
-                response = await self._ask_broker(
-                    broker, request, IncrementalAlterConfigsResponse, wait
-                )
-            else:
-                response = await self._cluster.ask_any(
-                    request, IncrementalAlterConfigsResponse, timeout=wait, attempt_timeout=wait / 3
-                )
+            response = await self._ask_broker(
+                broker, request, IncrementalAlterConfigsResponse, wait
+            )
         if not response.responses:
             raise left_out(_whose(kind, name))
         for result in response.responses:
-            if result.error_code:
-                raise broker_error(
-                    result.error_code,
-                    _whose(kind, name),
-                    result.error_message or None,
-                    needs="alter-configs",
-                    name=name,
-                )
+            check_result(result, _whose(kind, name), needs="alter-configs", name=name)
 
     async def describe_cluster(self, *, timeout: float | None = None) -> ClusterDescription:
         """The cluster's id, controller and brokers, including fenced ones if reported."""
@@ -446,17 +387,12 @@ class Admin(
         response: DescribeClusterResponse | None = None
         for fenced in (True, False):
             with suppress(UnsupportedVersionError):
-                response = await self._cluster.ask_any(
-                    DescribeClusterRequest(include_fenced_brokers=fenced),
-                    DescribeClusterResponse,
-                    timeout=wait,
-                    attempt_timeout=wait / 3,
-                )
+                request = DescribeClusterRequest(include_fenced_brokers=fenced)
+                response = await self._ask_broker(None, request, DescribeClusterResponse, wait)
                 break
         if response is None:  # Kafka before 2.8
             return await self._describe_by_metadata(wait)
-        if response.error_code:
-            raise broker_error(response.error_code, "cluster", response.error_message)
+        check_result(response, "cluster")
         brokers = [
             BrokerDescription(b.broker_id, b.host, b.port, b.rack, b.is_fenced)
             for b in sorted(response.brokers, key=lambda b: b.broker_id)
@@ -492,10 +428,7 @@ class Admin(
             answers = dict(zip(brokers, await asyncio.gather(*asked), strict=True))
         found: list[LogDir] = []
         for node_id, answer in answers.items():
-            if answer.error_code:
-                raise broker_error(
-                    answer.error_code, f"log directories of broker {node_id}", needs="describe"
-                )
+            check_result(answer, f"log directories of broker {node_id}", needs="describe")
             for result in answer.results:
                 replicas = tuple(
                     LogDirReplica(t.name, p.partition_index, p.partition_size, p.offset_lag)
@@ -532,9 +465,7 @@ class Admin(
                 that only the missing replicas have.
         """
         wait = self._timeout(timeout)
-        topics: dict[str, list[int]] = {}
-        for topic, partition in partitions or ():
-            topics.setdefault(topic, []).append(partition)
+        topics = by_topic(partitions or ())
         request = ElectLeadersRequest(
             election_type=int(unclean),
             topic_partitions=None
@@ -542,11 +473,8 @@ class Admin(
             else [TopicPartitions(topic=t, partitions=p) for t, p in sorted(topics.items())],
             timeout_ms=brokers_share_ms(wait),
         )
-        response = await self._ask_controller(
-            request, ElectLeadersResponse, _election_codes, timeout=wait
-        )
-        if response.error_code:
-            raise broker_error(response.error_code, "election", needs="alter")
+        response = await self._ask_controller(request, ElectLeadersResponse, timeout=wait)
+        check_result(response, "election", needs="alter")
         results: list[ElectionResult] = []
         for topic_result in response.replica_election_results:
             for p in topic_result.partition_result:
@@ -557,36 +485,6 @@ class Admin(
                 elected = p.error_code == 0
                 results.append(ElectionResult(topic_result.topic, p.partition_id, error, elected))
         return results
-
-    async def events(
-        self,
-        *,
-        after: int = 0,
-        topic: str = "",
-        partition: int = -1,
-        limit: int = 1_000,
-        max_wait: float = 0.0,
-        timeout: float | None = None,
-    ) -> EventPage:
-        """What happened to brokers and partitions after event ``after``, oldest first.
-
-        Args:
-            topic: only events of this topic, and those of brokers, which may be their causes.
-            max_wait: seconds to wait if there are no events yet.
-
-        Raises:
-            UnsupportedFeatureError: not a Pegel cluster.
-            BrokerError: the active controller does not respond.
-        """
-        return await events.events(
-            self._cluster,
-            after=after,
-            topic=topic,
-            partition=partition,
-            limit=limit,
-            max_wait=max_wait,
-            timeout=self._timeout(timeout),
-        )
 
     async def levels(self, broker: int, *, timeout: float | None = None) -> list[PartitionLevel]:
         """Log end offsets and high watermarks of the partitions that a broker leads.
@@ -619,44 +517,12 @@ class Admin(
     async def _describe_levels(
         self, broker: int, request: DescribeLevelsRequest, timeout: float | None
     ) -> DescribeLevelsResponse:
-        try:
+        with only_in_pegel(f"broker {broker} does not report the progress of its followers"):
             response = await self._ask_broker(
                 broker, request, DescribeLevelsResponse, self._timeout(timeout)
             )
-        except UnsupportedVersionError:
-            raise UnsupportedFeatureError(
-                f"broker {broker} does not report the progress of its followers"
-            ) from None
-        if response.error_code:
-            raise broker_error(response.error_code, f"levels of broker {broker}", needs="describe")
+        check_result(response, f"levels of broker {broker}", needs="describe")
         return response
-
-    async def check_replica(
-        self,
-        topic: str,
-        partition: int,
-        broker: int,
-        *,
-        progress: Callable[[float], None] | None = None,
-        timeout: float | None = None,
-    ) -> ReplicaCheck:
-        """Have a broker read its replica of a partition now. The broker repairs what it finds.
-
-        ``timeout`` limits each request, not the check, which takes as long as the disk needs.
-        ``progress`` gets the share of the replica that has been read.
-
-        Raises:
-            UnsupportedFeatureError: not a Pegel broker, or one that is too old.
-            PegelError: the broker does not respond, or has no such replica.
-        """
-        wait = self._timeout(timeout)
-        return await follow_check(
-            lambda request: self._ask_broker(broker, request, CheckReplicaResponse, wait),
-            topic,
-            partition,
-            broker,
-            progress,
-        )
 
     async def describe_nodes(self, *, timeout: float | None = None) -> list[NodeDescription]:
         """Versions, broken links and clock differences of all live nodes, as each reports them.
@@ -709,20 +575,10 @@ class Admin(
         }
 
     async def _ask_about_nodes(self, timeout: float | None) -> DescribeNodesResponse:
-        wait = self._timeout(timeout)
-        try:
-            response = await self._cluster.ask_any(
-                DescribeNodesRequest(),
-                DescribeNodesResponse,
-                timeout=wait,
-                attempt_timeout=wait / 3,
-            )
-        except UnsupportedVersionError:
-            raise UnsupportedFeatureError(
-                "these brokers do not report on their links and clocks"
-            ) from None
-        if response.error_code:
-            raise broker_error(response.error_code, "nodes", response.error_message)
+        request, wait = DescribeNodesRequest(), self._timeout(timeout)
+        with only_in_pegel("these brokers do not report on their links and clocks"):
+            response = await self._ask_broker(None, request, DescribeNodesResponse, wait)
+        check_result(response, "nodes")
         return response
 
     async def topic_settings(
@@ -735,8 +591,7 @@ class Admin(
         """
         found: dict[str, str] = {}
         wait = self._timeout(timeout)
-        for begin in range(0, len(topics), _TOPICS_AT_ONCE):
-            some = topics[begin : begin + _TOPICS_AT_ONCE]
+        for some in in_portions(topics, _TOPICS_AT_ONCE):
             request = DescribeConfigsRequest(
                 resources=[
                     DescribeConfigsResource(
@@ -747,32 +602,16 @@ class Admin(
                     for name in some
                 ]
             )
-            response = await self._cluster.ask_any(
-                request, DescribeConfigsResponse, timeout=wait, attempt_timeout=wait / 3
-            )
+            response = await self._ask_broker(None, request, DescribeConfigsResponse, wait)
             for result in response.results:
                 if result.error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
                     continue
-                if result.error_code:
-                    what = f"topic {result.resource_name!r}"
-                    raise broker_error(
-                        result.error_code,
-                        what,
-                        result.error_message or None,
-                        needs="describe-configs",
-                        name=result.resource_name,
-                    )
+                what = f"topic {result.resource_name!r}"
+                check_result(result, what, needs="describe-configs", name=result.resource_name)
                 for entry in result.configs:
                     if entry.value is not None:
                         found[result.resource_name] = entry.value
         return found
-
-    async def eligible_leader_replicas(
-        self, topic: str, *, timeout: float | None = None
-    ) -> dict[int, tuple[int, ...]]:
-        """Return each partition's eligible leader replicas, which may lead too (KIP-966)."""
-        wait = self._timeout(timeout)
-        return await events.eligible_leader_replicas(self._cluster, topic, timeout=wait)
 
 
 def _check_count(name: str, value: object) -> None:
@@ -791,11 +630,6 @@ def _of_topic(name: str, results: Sequence[R], *, needs: str) -> R:
                 raise _topic_failed(name, result.error_code, result.error_message, needs=needs)
             return result
     raise left_out(f"topic {name!r}")
-
-
-def _election_codes(response: ElectLeadersResponse) -> list[int]:
-    found = [p.error_code for t in response.replica_election_results for p in t.partition_result]
-    return [response.error_code, *found]
 
 
 def _config_owner(resource: ConfigResource, name: str) -> tuple[ConfigResourceType, int | None]:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import functools
 import inspect
-from collections.abc import Callable, Coroutine, Iterable
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager
 from typing import Any, Concatenate, ParamSpec, TypeVar, cast
 
 from pegel.arguments.checks import as_timeout
@@ -16,13 +17,15 @@ from pegel.errors import (
     BrokerError,
     PegelError,
     TopicNotFoundError,
+    UnsupportedFeatureError,
+    UnsupportedVersionError,
     broker_error,
     is_better_reason,
     is_shut_out,
 )
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.schema import Message
+from pegel.protocol.schema import Message, Struct
 
 M = TypeVar("M", bound=Message)
 P = ParamSpec("P")
@@ -67,8 +70,27 @@ def brokers_share_ms(timeout: float) -> int:
     return int(1000 * max(0.8 * timeout, timeout - 1.0))
 
 
+@contextmanager
+def only_in_pegel(otherwise: str) -> Iterator[None]:
+    """Raise UnsupportedFeatureError with this message if the brokers do not know the request."""
+    try:
+        yield
+    except UnsupportedVersionError:
+        raise UnsupportedFeatureError(otherwise) from None
+
+
 def _no_controller() -> BrokerError:
     return broker_error(ErrorCode.NOT_CONTROLLER, "the cluster", "no controller is active")
+
+
+def _error_codes(result: Struct) -> Iterator[int]:
+    """All error codes of a response, at any depth; those that mean success too."""
+    for field in type(result).fields:
+        if field.name == "error_code":
+            yield getattr(result, field.name)
+        elif field.is_array and field.element is not None:
+            for part in getattr(result, field.name) or ():
+                yield from _error_codes(part)
 
 
 def _is_change(request: Message) -> bool:
@@ -109,7 +131,6 @@ class AdminBase:
         self,
         request: Message,
         response_type: type[M],
-        codes_of: Callable[[M], Iterable[int]],
         *,
         timeout: float,
         attempt_timeout: float | None = None,
@@ -121,7 +142,6 @@ class AdminBase:
         broker that is currently the controller.
 
         Args:
-            codes_of: the error codes of a response, which may include NOT_CONTROLLER.
             attempt_timeout: as in ``Cluster.ask_any``.
 
         Raises:
@@ -153,7 +173,7 @@ class AdminBase:
                     response = await cluster.pool.ask(
                         controller, request, response_type, timeout=left, min_version=min_version
                     )
-                codes = list(codes_of(response))
+                codes = list(_error_codes(response))
                 if codes == [ErrorCode.THROTTLING_QUOTA_EXCEEDED]:  # nothing was changed (KIP-599)
                     pause = getattr(response, "throttle_time_ms", 0) / 1000
                     if pause >= deadline - clock.monotonic():
@@ -177,9 +197,13 @@ class AdminBase:
         raise last
 
     async def _ask_broker(
-        self, node_id: int, request: Message, response_type: type[M], timeout: float
+        self, node_id: int | None, request: Message, response_type: type[M], timeout: float
     ) -> M:
-        """Send one request to the broker with this id."""
+        """Send one request to the broker with this id; with ``None``, to any that responds."""
+        if node_id is None:
+            return await self._cluster.ask_any(
+                request, response_type, timeout=timeout, attempt_timeout=timeout / 3
+            )
         metadata = self._cluster.metadata
         if node_id not in metadata.view.brokers:
             await metadata.refresh(timeout=timeout)

@@ -172,7 +172,7 @@ def _share(g: share.DescribedGroup, coordinator: int) -> GroupResult:
     return GroupResult(g.group_id, 0, description)
 
 
-def _partitions(assignment: modern.Assignment | share.Assignment) -> tuple[TopicPartition, ...]:
+def _partitions(assignment: modern.Assignment) -> tuple[TopicPartition, ...]:
     return tuple(
         sorted(
             TopicPartition(topic.topic_name, partition)

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from pegel.cluster.cluster import Cluster
+from pegel.admin.base import AdminBase, only_in_pegel
 from pegel.cluster.unanswered import needing_controller
-from pegel.errors import UnsupportedFeatureError, UnsupportedVersionError, broker_error, left_out
+from pegel.errors import UnsupportedVersionError, broker_error, check_result, left_out
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_events import (
     DescribedEvent,
@@ -75,71 +75,79 @@ class EventPage:
     first: int
 
 
-async def events(
-    cluster: Cluster,
-    *,
-    after: int,
-    topic: str,
-    partition: int,
-    limit: int,
-    max_wait: float,
-    timeout: float,
-) -> EventPage:
-    """Events after ``after``.
+class EventAdmin(AdminBase):
+    """The part of ``Admin`` for the history of the metadata, and for elections."""
 
-    Raises:
-        UnsupportedFeatureError: the cluster is not a Pegel cluster.
-        BrokerError: the active controller does not respond.
-    """
-    request = DescribeEventsRequest(
-        after=after, topic=topic, partition=partition, limit=limit, max_wait_ms=int(max_wait * 1000)
-    )
-    try:
-        with needing_controller(cluster, is_change=False):
+    async def events(
+        self,
+        *,
+        after: int = 0,
+        topic: str = "",
+        partition: int = -1,
+        limit: int = 1_000,
+        max_wait: float = 0.0,
+        timeout: float | None = None,
+    ) -> EventPage:
+        """What happened to brokers and partitions after event ``after``, oldest first.
+
+        Args:
+            topic: only events of this topic, and those of brokers, which may be their causes.
+            max_wait: seconds to wait if there are no events yet.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel cluster.
+            BrokerError: the active controller does not respond.
+        """
+        cluster, timeout = self._cluster, self._timeout(timeout)
+        request = DescribeEventsRequest(
+            after=after,
+            topic=topic,
+            partition=partition,
+            limit=limit,
+            max_wait_ms=int(max_wait * 1000),
+        )
+        with (
+            only_in_pegel("this cluster keeps no history of its metadata: only Pegel's brokers do"),
+            needing_controller(cluster, is_change=False),
+        ):
             response = await cluster.ask_any(
                 request,
                 DescribeEventsResponse,
                 timeout=timeout + max_wait,
                 attempt_timeout=timeout / 3 + max_wait,
             )
-    except UnsupportedVersionError:
-        raise UnsupportedFeatureError(
-            "this cluster keeps no history of its metadata: only Pegel's brokers do"
-        ) from None
-    if response.error_code:
-        raise broker_error(response.error_code, "events", response.error_message)
-    return EventPage(tuple(_event(e) for e in response.events), response.last, response.first)
+        check_result(response, "events")
+        return EventPage(tuple(_event(e) for e in response.events), response.last, response.first)
 
-
-async def eligible_leader_replicas(
-    cluster: Cluster, topic: str, *, timeout: float
-) -> dict[int, tuple[int, ...]]:
-    """Return each partition's replicas outside the ISR that have all committed data (KIP-966)."""
-    request = DescribeTopicPartitionsRequest(topics=[TopicRequest(name=topic)])
-    eligible: dict[int, tuple[int, ...]] = {}
-    while True:
-        try:
-            response = await cluster.ask_any(
-                request,
-                DescribeTopicPartitionsResponse,
-                timeout=timeout,
-                attempt_timeout=timeout / 3,
-            )
-        except UnsupportedVersionError:
-            return {}
-        before = len(eligible)
-        for found in response.topics:
-            if found.error_code not in {ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}:
-                raise broker_error(
-                    found.error_code, f"topic {topic!r}", needs="describe", name=topic
+    async def eligible_leader_replicas(
+        self, topic: str, *, timeout: float | None = None
+    ) -> dict[int, tuple[int, ...]]:
+        """Return each partition's eligible leader replicas, which may lead too (KIP-966)."""
+        wait = self._timeout(timeout)
+        request = DescribeTopicPartitionsRequest(topics=[TopicRequest(name=topic)])
+        eligible: dict[int, tuple[int, ...]] = {}
+        while True:
+            try:
+                response = await self._ask_broker(
+                    None, request, DescribeTopicPartitionsResponse, wait
                 )
-            for p in found.partitions:
-                eligible[p.partition_index] = tuple(p.eligible_leader_replicas or ())
-        if response.next_cursor is None:
-            return eligible
-        if len(eligible) == before:
-            raise left_out(f"the rest of topic {topic!r}")
-        request = DescribeTopicPartitionsRequest(topics=request.topics, cursor=response.next_cursor)
+            except UnsupportedVersionError:
+                return {}
+            before = len(eligible)
+            for found in response.topics:
+                if found.error_code not in {ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}:
+                    raise broker_error(
+                        found.error_code, f"topic {topic!r}", needs="describe", name=topic
+                    )
+                for p in found.partitions:
+                    eligible[p.partition_index] = tuple(p.eligible_leader_replicas or ())
+            if response.next_cursor is None:
+                return eligible
+            if len(eligible) == before:
+                raise left_out(f"the rest of topic {topic!r}")
+            request = DescribeTopicPartitionsRequest(
+                topics=request.topics, cursor=response.next_cursor
+            )
 
 
 def _event(e: DescribedEvent) -> ClusterEvent:

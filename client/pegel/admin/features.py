@@ -7,7 +7,7 @@ import asyncio
 from pegel.admin.base import AdminBase, brokers_share_ms
 from pegel.admin.types import Feature
 from pegel.cluster.network.connection import CLIENT_NAME
-from pegel.errors import broker_error
+from pegel.errors import check_result
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.messages.update_features import (
     FeatureUpdateKey,
@@ -87,15 +87,8 @@ class FeatureAdmin(AdminBase):
             feature_updates=[update], validate_only=validate_only, timeout_ms=brokers_share_ms(wait)
         )
         response = await self._ask_controller(
-            request,
-            UpdateFeaturesResponse,
-            lambda r: [r.error_code, *(one.error_code for one in r.results)],
-            timeout=wait,
-            min_version=_KINDS_FROM,
+            request, UpdateFeaturesResponse, timeout=wait, min_version=_KINDS_FROM
         )
-        for code, message in [
-            (response.error_code, response.error_message),
-            *((one.error_code, one.error_message) for one in response.results),
-        ]:
-            if code:
-                raise broker_error(code, f"feature {name!r}", message, needs="alter")
+        check_result(response, f"feature {name!r}", needs="alter")
+        for result in response.results:
+            check_result(result, f"feature {name!r}", needs="alter")

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 
-from pegel.admin.base import AdminBase, soon_known
+from pegel.admin.base import AdminBase, only_in_pegel, soon_known
 from pegel.admin.describe_groups import describe_at
 from pegel.admin.group_kinds import GroupKind
 from pegel.admin.lag import find_unread, with_losses, with_waits
@@ -32,9 +32,9 @@ from pegel.errors import (
     GroupNotEmptyError,
     GroupNotFoundError,
     PegelError,
-    UnsupportedFeatureError,
     UnsupportedVersionError,
     broker_error,
+    check_result,
     left_out,
     to_error_code,
 )
@@ -123,18 +123,16 @@ class GroupAdmin(AdminBase):
         for name, endpoint in (await find_coordinators(self._cluster, groups, wait)).items():
             by_node.setdefault(endpoint, []).append(name)
         requests = [
-            (endpoint, names[i : i + _DESCRIBED_AT_ONCE])
+            (endpoint, some)
             for endpoint, names in by_node.items()
-            for i in range(0, len(names), _DESCRIBED_AT_ONCE)
+            for some in in_portions(names, _DESCRIBED_AT_ONCE)
         ]
         answers = await asyncio.gather(
             *(describe_at(self._cluster, endpoint, names, wait) for endpoint, names in requests)
         )
         found: dict[str, GroupDescription] = {}
         for one in itertools.chain.from_iterable(answers):
-            if one.error_code:
-                what = f"group {one.group!r}"
-                raise broker_error(one.error_code, what, needs="describe", name=one.group)
+            check_result(one, f"group {one.group!r}", needs="describe", name=one.group)
             if one.description is not None:
                 found[one.group] = one.description
         return found
@@ -150,12 +148,8 @@ class GroupAdmin(AdminBase):
             UnsupportedFeatureError: only Pegel's brokers report this. GroupNotFoundError,
                 PegelError.
         """
-        try:
+        with only_in_pegel("this cluster does not report the last heartbeats of group members"):
             response = await self._activity(group, topics, self._timeout(timeout))
-        except UnsupportedVersionError:
-            raise UnsupportedFeatureError(
-                "this cluster does not report the last heartbeats of group members"
-            ) from None
         if response.error_code == ErrorCode.GROUP_ID_NOT_FOUND:
             raise _no_group(group)
         if response.error_code:
@@ -185,7 +179,6 @@ class GroupAdmin(AdminBase):
         return await Coordinator(self._cluster, group).ask(
             DescribeGroupActivityRequest(group_id=group, topics=sorted(set(topics))),
             DescribeGroupActivityResponse,
-            lambda answer: answer.error_code,
             timeout=wait,
         )
 
@@ -341,7 +334,6 @@ class GroupAdmin(AdminBase):
         response = await Coordinator(self._cluster, group, needs="delete").ask(
             OffsetDeleteRequest(group_id=group, topics=list(topics.values())),
             OffsetDeleteResponse,
-            lambda answer: answer.error_code,
             timeout=timeout,
         )
         codes = [(response.error_code, "delete", group)]
@@ -452,30 +444,22 @@ class GroupAdmin(AdminBase):
             self._cluster, positions, watermarks, leaders, with_ages=seconds, timeout=wait
         )
         now = self._cluster.clock.wall_ms() / 1000
-        lags = (
-            PartitionLag(
-                topic=tp.topic,
-                partition=tp.partition,
-                committed=committed.get(tp),
-                start_offset=starts[tp].offset,
-                end_offset=ends[tp].offset,
+
+        def lag(tp: TopicPartition) -> PartitionLag:
+            of_partition = partial(PartitionLag, tp.topic, tp.partition, committed.get(tp))
+            if tp not in watermarks:
+                return of_partition(start_offset=None, end_offset=None, records=None, seconds=None)
+            age = unread[tp].seconds(now) if seconds else None
+            why = error if seconds and age is None else None
+            return of_partition(
+                starts[tp].offset,
+                ends[tp].offset,
                 records=unread[tp].records,
-                seconds=unread[tp].seconds(now) if seconds else None,
-                error=error if seconds and unread[tp].seconds(now) is None else None,
+                seconds=age,
+                error=why,
             )
-            if tp in starts
-            else PartitionLag(
-                topic=tp.topic,
-                partition=tp.partition,
-                committed=committed.get(tp),
-                start_offset=None,
-                end_offset=None,
-                records=None,
-                seconds=None,
-            )
-            for tp in known
-        )
-        return await completed(listed(lags))
+
+        return await completed(listed(map(lag, known)))
 
     async def _existing(
         self, wanted: set[TopicPartition], wait: float, *, whole_topics: bool

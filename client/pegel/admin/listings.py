@@ -21,6 +21,7 @@ from pegel.errors import (
     RequestTimeoutError,
     TopicNotFoundError,
     broker_error,
+    check_result,
     is_better_reason,
     is_shut_out,
 )
@@ -209,8 +210,7 @@ async def _list_once(
 ) -> dict[int, Listing]:
     by_broker = await ask_live_brokers(cluster, request, response_type, timeout)
     for node_id, response in by_broker.items():
-        if response.error_code:
-            raise broker_error(response.error_code, f"{what} of broker {node_id}")
+        check_result(response, f"{what} of broker {node_id}")
     responses = by_broker.values()
     # The other brokers may not have taken over from a fenced one yet. If they cannot say what they
     # leave out, the list has to wait until the fenced broker is gone from the metadata.

@@ -6,7 +6,13 @@ from pegel.admin.base import AdminBase, brokers_share_ms
 from pegel.admin.types import QuorumDescription, QuorumReplica
 from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.unanswered import needing_controller
-from pegel.errors import NoControllerError, PegelError, RequestTimeoutError, broker_error
+from pegel.errors import (
+    NoControllerError,
+    PegelError,
+    RequestTimeoutError,
+    broker_error,
+    check_result,
+)
 from pegel.protocol.messages.add_raft_voter import (
     AddRaftVoterRequest,
     AddRaftVoterResponse,
@@ -111,10 +117,7 @@ class QuorumAdmin(AdminBase):
             answer = await self._cluster.pool.ask(
                 broker, request, DescribeQuorumResponse, timeout=timeout
             )
-            if answer.error_code:
-                raise broker_error(
-                    answer.error_code, "quorum", answer.error_message, needs="describe"
-                )
+            check_result(answer, "quorum", needs="describe")
             return broker, answer
 
         try:
@@ -148,9 +151,7 @@ class QuorumAdmin(AdminBase):
         )
         with needing_controller(self._cluster):
             response = await self._cluster.ask_any(request, AddRaftVoterResponse, timeout=wait)
-        if response.error_code:
-            what = f"controller {node_id}"
-            raise broker_error(response.error_code, what, response.error_message, needs="alter")
+        check_result(response, f"controller {node_id}", needs="alter")
 
     async def remove_controller(self, node_id: int, *, timeout: float | None = None) -> None:
         """Remove a controller from the voters, unless it is the last or too few would remain.
@@ -164,6 +165,4 @@ class QuorumAdmin(AdminBase):
                 RemoveRaftVoterResponse,
                 timeout=self._timeout(timeout),
             )
-        if response.error_code:
-            what = f"controller {node_id}"
-            raise broker_error(response.error_code, what, response.error_message, needs="alter")
+        check_result(response, f"controller {node_id}", needs="alter")

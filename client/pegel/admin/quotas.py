@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from pegel.admin.base import AdminBase
 from pegel.admin.types import ClientQuota, ThrottledClient
-from pegel.errors import PegelError, UnsupportedFeatureError, UnsupportedVersionError, broker_error
+from pegel.errors import PegelError, UnsupportedFeatureError, UnsupportedVersionError, check_result
 from pegel.protocol.messages.alter_client_quotas import (
     AlterClientQuotasRequest,
     AlterClientQuotasResponse,
@@ -37,10 +37,7 @@ class QuotaAdmin(AdminBase):
             DescribeClientQuotasResponse,
             timeout=self._timeout(timeout),
         )
-        if response.error_code:
-            raise broker_error(
-                response.error_code, "quotas", response.error_message, needs="describe-configs"
-            )
+        check_result(response, "quotas", needs="describe-configs")
         found = []
         for entry in response.entries or ():
             names = {part.entity_type: part.entity_name or "" for part in entry.entity}
@@ -85,14 +82,10 @@ class QuotaAdmin(AdminBase):
         response = await self._ask_controller(
             AlterClientQuotasRequest(entries=[EntryData(entity=entity, ops=changes)]),
             AlterClientQuotasResponse,
-            lambda r: [e.error_code for e in r.entries],
             timeout=self._timeout(timeout),
         )
         for result in response.entries:
-            if result.error_code:
-                raise broker_error(
-                    result.error_code, "the quota", result.error_message, needs="alter-configs"
-                )
+            check_result(result, "the quota", needs="alter-configs")
 
     async def describe_throttled(self, *, timeout: float | None = None) -> list[ThrottledClient]:
         """Clients that are being throttled now, longest throttle time first.
@@ -127,8 +120,7 @@ class QuotaAdmin(AdminBase):
         response = await self._ask_broker(
             node_id, DescribeThrottledRequest(), DescribeThrottledResponse, timeout
         )
-        if response.error_code:
-            raise broker_error(response.error_code, "waiting clients", response.error_message)
+        check_result(response, "waiting clients")
         return [
             ThrottledClient(
                 node_id=node_id,

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from pegel.admin.base import AdminBase, brokers_share_ms
 from pegel.admin.types import Reassignment, ReassignmentResult
 from pegel.cluster.unanswered import needing_controller
-from pegel.errors import broker_error, meaning
+from pegel.errors import check_result, meaning
 from pegel.protocol.messages.alter_partition_reassignments import (
     AlterPartitionReassignmentsRequest,
     AlterPartitionReassignmentsResponse,
@@ -57,12 +57,9 @@ class ReassignmentAdmin(AdminBase):
             topics=[ReassignableTopic(name=t, partitions=p) for t, p in sorted(topics.items())],
         )
         response = await self._ask_controller(
-            request, AlterPartitionReassignmentsResponse, lambda r: [r.error_code], timeout=wait
+            request, AlterPartitionReassignmentsResponse, timeout=wait
         )
-        if response.error_code:
-            raise broker_error(
-                response.error_code, "reassignment", response.error_message, needs="alter"
-            )
+        check_result(response, "reassignment", needs="alter")
         return [
             ReassignmentResult(
                 TopicPartition(topic.name, p.partition_index),
@@ -77,16 +74,9 @@ class ReassignmentAdmin(AdminBase):
         wait = self._timeout(timeout)
         request = ListPartitionReassignmentsRequest(topics=None, timeout_ms=brokers_share_ms(wait))
         response = await self._ask_controller(
-            request,
-            ListPartitionReassignmentsResponse,
-            lambda r: [r.error_code],
-            timeout=wait,
-            attempt_timeout=wait / 3,
+            request, ListPartitionReassignmentsResponse, timeout=wait, attempt_timeout=wait / 3
         )
-        if response.error_code:
-            raise broker_error(
-                response.error_code, "reassignments", response.error_message, needs="describe"
-            )
+        check_result(response, "reassignments", needs="describe")
         found = [
             Reassignment(
                 TopicPartition(topic.name, p.partition_index),
@@ -111,7 +101,4 @@ class ReassignmentAdmin(AdminBase):
                 UnregisterBrokerResponse,
                 timeout=self._timeout(timeout),
             )
-        if response.error_code:
-            raise broker_error(
-                response.error_code, f"broker {node_id}", response.error_message, needs="alter"
-            )
+        check_result(response, f"broker {node_id}", needs="alter")

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Mapping
 
 from pegel.admin.base import AdminBase
-from pegel.cluster.list_offsets import OffsetAndTime, list_offsets
+from pegel.cluster.list_offsets import OffsetAndTime, ask_leaders, list_offsets
 from pegel.cluster.network.pool import Endpoint
-from pegel.cluster.request_splitting import in_portions
-from pegel.errors import PegelError, TopicNotFoundError, broker_error, to_error_code
+from pegel.errors import PegelError, broker_error
 from pegel.protocol.messages.delete_records import (
     DeleteRecordsPartition,
     DeleteRecordsRequest,
@@ -17,7 +15,6 @@ from pegel.protocol.messages.delete_records import (
     DeleteRecordsTopic,
 )
 from pegel.text.parsing.times import refuse_finer
-from pegel.text.plurals import no_partition
 from pegel.types import TopicPartition, as_partition
 
 
@@ -57,76 +54,31 @@ class RecordAdmin(AdminBase):
             TopicNotFoundError, BrokerError: for the first partition that failed.
         """
         wait = self._timeout(timeout)
-        clock, metadata = self._cluster.clock, self._cluster.metadata
-        deadline = clock.monotonic() + wait
-        missing = {TopicPartition(*tp): offset for tp, offset in before.items()}
-        done: dict[TopicPartition, int] = {}
-        attempts = 0
-        while missing:
-            left = max(0.001, deadline - clock.monotonic())
-            by_leader: dict[Endpoint, dict[TopicPartition, int]] = {}
-            errors: list[PegelError] = []
-            metadata.want(tp.topic for tp in missing)
-            for tp, offset in missing.items():
-                topic = await metadata.topic(
-                    tp.topic, timeout=left, needs="delete", partition=tp.partition
-                )
-                if not 0 <= tp.partition < len(topic.partitions):
-                    count = len(topic.partitions)
-                    raise TopicNotFoundError(no_partition(tp.topic, count, tp.partition))
-                leader = metadata.view.leader(*tp)
-                if leader is None:
-                    errors.append(broker_error(5, str(tp)))
-                else:
-                    by_leader.setdefault(leader, {})[tp] = offset
-            for answer in await asyncio.gather(
-                *(
-                    self._delete(leader, dict(portion), left)
-                    for leader, wanted in by_leader.items()
-                    for portion in in_portions(wanted.items())
-                )
-            ):
-                for tp, result in answer.items():
-                    if isinstance(result, PegelError):
-                        errors.append(result)
-                    else:
-                        done[tp] = result
-                        del missing[tp]
-            if errors:
-                final = next((e for e in errors if not e.retriable), None)
-                left = deadline - clock.monotonic()
-                if final is not None or left <= 0:
-                    raise final or errors[0]
-                metadata.request_refresh()
-                await asyncio.sleep(min(left, self._cluster.retry_pause(attempts)))
-                attempts += 1
-        return done
+        wanted = {TopicPartition(*tp): offset for tp, offset in before.items()}
+        return await ask_leaders(self._cluster, wanted, self._delete, timeout=wait, needs="delete")
 
     async def _delete(
-        self, leader: Endpoint, before: Mapping[TopicPartition, int], wait: float
-    ) -> dict[TopicPartition, int | PegelError]:
+        self, leader: Endpoint, before: Mapping[TopicPartition, int], *, timeout: float
+    ) -> tuple[dict[TopicPartition, int], dict[TopicPartition, PegelError]]:
         topics: dict[str, DeleteRecordsTopic] = {}
         for tp, offset in before.items():
             topic = topics.setdefault(tp.topic, DeleteRecordsTopic(name=tp.topic))
             topic.partitions.append(
                 DeleteRecordsPartition(partition_index=tp.partition, offset=offset)
             )
-        request = DeleteRecordsRequest(topics=list(topics.values()), timeout_ms=int(wait * 1000))
-        asking = self._cluster.pool.ask(leader, request, DeleteRecordsResponse, timeout=wait)
+        request = DeleteRecordsRequest(topics=list(topics.values()), timeout_ms=int(timeout * 1000))
+        asking = self._cluster.pool.ask(leader, request, DeleteRecordsResponse, timeout=timeout)
         try:
             response = await self._cluster.while_leading(leader, before, asking)
         except PegelError as error:
-            return dict.fromkeys(before, error)
-        found: dict[TopicPartition, int | PegelError] = {
-            tp: broker_error(13, str(tp), "the broker returned no result for it") for tp in before
-        }
+            return {}, dict.fromkeys(before, error)
+        found: dict[TopicPartition, int] = {}
+        errors: dict[TopicPartition, PegelError] = {}
         for answer in response.topics:
             for p in answer.partitions:
                 tp = TopicPartition(answer.name, p.partition_index)
-                code = to_error_code(p.error_code)
-                found[tp] = (
-                    broker_error(p.error_code, str(tp), needs="delete", name=tp.topic)
-                    if code
-                    else p.low_watermark
-                )
-        return found
+                if p.error_code:
+                    errors[tp] = broker_error(p.error_code, str(tp), needs="delete", name=tp.topic)
+                else:
+                    found[tp] = p.low_watermark
+        return found, errors

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
 from pegel.admin.base import AdminBase
 from pegel.admin.listings import despite_moves
 from pegel.admin.types import ConfigResourceType, Explanation
-from pegel.errors import broker_error
-from pegel.protocol.errors import ErrorCode
+from pegel.errors import broker_error, check_result
+from pegel.protocol.errors import ErrorCode, Result
 from pegel.protocol.messages.create_acls import AclCreation, CreateAclsRequest, CreateAclsResponse
 from pegel.protocol.messages.delete_acls import (
     DeleteAclsFilter,
@@ -112,14 +113,10 @@ class RightsAdmin(AdminBase):
         response = await self._ask_controller(
             CreateAclsRequest(creations=creations),
             CreateAclsResponse,
-            lambda r: [result.error_code for result in r.results],
             timeout=self._timeout(timeout),
         )
         for rule, result in zip(rules, response.results, strict=True):
-            if result.error_code:
-                raise _refused(
-                    result.error_code, wording.sentence(rule), result.error_message, "alter"
-                )
+            _check(result, wording.sentence(rule), "alter")
 
     async def rules(
         self,
@@ -161,21 +158,8 @@ class RightsAdmin(AdminBase):
         response = await self._cluster.ask_any(
             request, DescribeAclsResponse, timeout=self._timeout(timeout)
         )
-        if response.error_code:
-            raise _refused(response.error_code, "rules", response.error_message, "describe")
-        return [
-            Rule(
-                resource=resource.resource_type,
-                pattern=resource.pattern_type,
-                name=resource.resource_name,
-                principal=acl.principal,
-                host=acl.host,
-                operation=acl.operation,
-                permission=acl.permission_type,
-            )
-            for resource in response.resources
-            for acl in resource.acls
-        ]
+        _check(response, "rules", "describe")
+        return [_rule(resource, acl) for resource in response.resources for acl in resource.acls]
 
     async def remove_rules(
         self,
@@ -215,27 +199,12 @@ class RightsAdmin(AdminBase):
             for wanted in ([Filter(*place) for place in on] or [Filter()])
         ]
         response = await self._ask_controller(
-            DeleteAclsRequest(filters=filters),
-            DeleteAclsResponse,
-            lambda r: [result.error_code for result in r.filter_results],
-            timeout=self._timeout(timeout),
+            DeleteAclsRequest(filters=filters), DeleteAclsResponse, timeout=self._timeout(timeout)
         )
         gone = []
         for result in response.filter_results:
-            if result.error_code:
-                raise _refused(result.error_code, "rules", result.error_message, "alter")
-            gone += [
-                Rule(
-                    resource=acl.resource_type,
-                    pattern=acl.pattern_type,
-                    name=acl.resource_name,
-                    principal=acl.principal,
-                    host=acl.host,
-                    operation=acl.operation,
-                    permission=acl.permission_type,
-                )
-                for acl in result.matching_acls
-            ]
+            _check(result, "rules", "alter")
+            gone += [_rule(acl, acl) for acl in result.matching_acls]
         return sorted(gone)
 
     async def explain_right(
@@ -290,20 +259,30 @@ class RightsAdmin(AdminBase):
         )
         found: dict[str, str] = {}
         for result in response.results:
-            if result.error_code:
-                raise _refused(
-                    result.error_code, f"broker {broker}", result.error_message, "describe-configs"
-                )
+            _check(result, f"broker {broker}", "describe-configs")
             found |= {entry.name: entry.value or "" for entry in result.configs}
-        return principals(found.get(_SUPER_USERS, "")), found.get(
-            _OPEN, ""
-        ).strip().lower() == "true"
+        is_open = found.get(_OPEN, "").strip().lower() == "true"
+        return principals(found.get(_SUPER_USERS, "")), is_open
 
 
-def _refused(code: int, what: str, message: str | None, needs: str) -> Exception:
-    if code == ErrorCode.SECURITY_DISABLED:
+def _rule(resource: Any, acl: Any) -> Rule:
+    """Return the rule that these parts of a response describe."""
+    return Rule(
+        resource=resource.resource_type,
+        pattern=resource.pattern_type,
+        name=resource.resource_name,
+        principal=acl.principal,
+        host=acl.host,
+        operation=acl.operation,
+        permission=acl.permission_type,
+    )
+
+
+def _check(result: Result, what: str, needs: str) -> None:
+    if result.error_code == ErrorCode.SECURITY_DISABLED:
         message = (
             "the brokers have no authorizer, so everybody may do everything: start them with "
             "`pegel up --rights`, or set authorizer.class.name"
         )
-    return broker_error(code, what, message, needs=needs)
+        raise broker_error(result.error_code, what, message)
+    check_result(result, what, needs=needs)

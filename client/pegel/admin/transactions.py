@@ -26,8 +26,8 @@ from pegel.admin.types import (
 from pegel.cluster.coordinator import Coordinator, Kind, find_coordinators
 from pegel.cluster.list_offsets import LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
-from pegel.cluster.request_splitting import in_portions
-from pegel.errors import BrokerError, broker_error, left_out
+from pegel.cluster.request_splitting import by_topic, in_portions
+from pegel.errors import broker_error, check_result, left_out
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_producers import (
     DescribeProducersRequest,
@@ -132,11 +132,8 @@ class TransactionAdmin(AdminBase):
                 for t in answer.transaction_states:
                     if t.error_code == ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
                         continue
-                    if t.error_code:
-                        what = f"transactional id {t.transactional_id!r}"
-                        raise broker_error(
-                            t.error_code, what, needs="describe", name=t.transactional_id
-                        )
+                    what = f"transactional id {t.transactional_id!r}"
+                    check_result(t, what, needs="describe", name=t.transactional_id)
                     found[t.transactional_id] = _description(t, endpoint.node_id)
         return found
 
@@ -169,13 +166,11 @@ class TransactionAdmin(AdminBase):
                 transaction_timeout_ms=int(known.timeout * 1000),
             ),
             InitProducerIdResponse,
-            lambda answer: answer.error_code,
             timeout=wait,
             every=True,
         )
-        if response.error_code:
-            what = f"transactional id {transactional_id!r}"
-            raise broker_error(response.error_code, what, needs="write", name=transactional_id)
+        what = f"transactional id {transactional_id!r}"
+        check_result(response, what, needs="write", name=transactional_id)
 
     async def describe_producers(
         self,
@@ -207,7 +202,7 @@ class TransactionAdmin(AdminBase):
                 request = DescribeProducersRequest(
                     topics=[
                         TopicRequest(name=name, partition_indexes=indexes)
-                        for name, indexes in _by_topic(portion).items()
+                        for name, indexes in by_topic(portion).items()
                     ],
                     only_open=only_open,
                 )
@@ -217,10 +212,7 @@ class TransactionAdmin(AdminBase):
                 for topic in answer.topics:
                     for p in topic.partitions:
                         tp = TopicPartition(topic.name, p.partition_index)
-                        if p.error_code:
-                            raise broker_error(
-                                p.error_code, str(tp), p.error_message, needs="read", name=tp.topic
-                            )
+                        check_result(p, str(tp), needs="read", name=tp.topic)
                         found[tp] = tuple(
                             ProducerDescription(
                                 s.producer_id,
@@ -369,13 +361,9 @@ class TransactionAdmin(AdminBase):
             await metadata.topic(tp.topic, timeout=wait, needs="read", partition=tp.partition)
             leader = metadata.view.leader(*tp)
             if leader is None:
-                raise _leaderless(tp)
+                raise broker_error(ErrorCode.LEADER_NOT_AVAILABLE, str(tp))
             found[leader].append(tp)
         return found
-
-
-def _leaderless(tp: TopicPartition) -> BrokerError:
-    return broker_error(ErrorCode.LEADER_NOT_AVAILABLE, str(tp))
 
 
 def _belongs(tp: TopicPartition, transaction: TransactionDescription | None) -> bool:
@@ -387,13 +375,6 @@ def _which(producer: ProducerDescription | None) -> tuple[int, int, int | None] 
     if producer is None:
         return None
     return producer.producer_id, producer.producer_epoch, producer.open_since_offset
-
-
-def _by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[int]]:
-    found: dict[str, list[int]] = defaultdict(list)
-    for topic, index in partitions:
-        found[topic].append(index)
-    return found
 
 
 def _description(t: TransactionState, coordinator: int) -> TransactionDescription:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from pegel.admin.base import AdminBase
 from pegel.admin.types import UserCredential, UserDescription
-from pegel.errors import BrokerError, PegelError, broker_error
+from pegel.errors import BrokerError, PegelError, broker_error, check_result
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_user_scram_credentials import (
     AlterUserScramCredentialsRequest,
@@ -21,13 +21,7 @@ from pegel.protocol.messages.describe_user_scram_credentials import (
     UserName,
 )
 from pegel.runtime.processes.threads import in_thread
-from pegel.security.scram import (
-    BROKER_USER,
-    MIN_ITERATIONS,
-    SALT_BYTES,
-    Mechanism,
-    salt_password,
-)
+from pegel.security.scram import BROKER_USER, MIN_ITERATIONS, SALT_BYTES, Mechanism, salt_password
 
 
 class UserAdmin(AdminBase):
@@ -47,15 +41,10 @@ class UserAdmin(AdminBase):
         response = await self._cluster.ask_any(
             request, DescribeUserScramCredentialsResponse, timeout=self._timeout(timeout)
         )
-        if response.error_code:
-            raise broker_error(
-                response.error_code, "users", response.error_message, needs="describe"
-            )
+        check_result(response, "users", needs="describe")
         found = []
         for result in response.results:
-            if result.error_code:
-                what = f"user {result.user!r}"
-                raise broker_error(result.error_code, what, result.error_message)
+            check_result(result, f"user {result.user!r}")
             credentials = tuple(
                 UserCredential(_name(info.mechanism), info.iterations)
                 for info in sorted(result.credential_infos, key=lambda info: info.mechanism)
@@ -150,15 +139,10 @@ class UserAdmin(AdminBase):
         self, request: AlterUserScramCredentialsRequest, timeout: float | None
     ) -> None:
         response = await self._ask_controller(
-            request,
-            AlterUserScramCredentialsResponse,
-            lambda r: [u.error_code for u in r.results],
-            timeout=self._timeout(timeout),
+            request, AlterUserScramCredentialsResponse, timeout=self._timeout(timeout)
         )
         for result in response.results:
-            if result.error_code != ErrorCode.NONE:
-                what = f"user {result.user!r}"
-                raise broker_error(result.error_code, what, result.error_message, needs="alter")
+            check_result(result, f"user {result.user!r}", needs="alter")
 
 
 def _name(mechanism: int) -> str:

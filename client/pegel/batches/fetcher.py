@@ -9,11 +9,17 @@ from uuid import UUID
 
 from pegel.client import AsyncClient
 from pegel.cluster.intact_batches import explain_damage, intact_batches
-from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
+from pegel.cluster.list_offsets import EARLIEST, LATEST, find_offsets
 from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.stored_batches import fetch_from
 from pegel.consumer.fetching.aborted import AbortedTransactions
-from pegel.errors import CorruptResponseError, PegelError, RequestTimeoutError, broker_error
+from pegel.errors import (
+    CorruptResponseError,
+    PegelError,
+    RequestTimeoutError,
+    broker_error,
+    check_result,
+)
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import FetchPartition, FetchRequest, PartitionData
 from pegel.protocol.record_batch import BatchHeader, CorruptBatchError, iter_batches
@@ -141,10 +147,9 @@ class BatchFetcher:
         self, partitions: Iterable[TopicPartition], time: int, level: int
     ) -> dict[TopicPartition, int]:
         times = dict.fromkeys(partitions, time)
-        found = await list_offsets(
+        return await find_offsets(
             self._cluster, times, timeout=self._timeout, isolation_level=level
         )
-        return {tp: answer.offset for tp, answer in found.items()}
 
     async def _ask(
         self, leader: Endpoint, cursors: Mapping[TopicPartition, Cursor], size: int, wait: float
@@ -192,8 +197,7 @@ class BatchFetcher:
             return Fetched(topic_id, at, at)
         if data.error_code == ErrorCode.CORRUPT_MESSAGE:
             raise CorruptResponseError(explain_damage(tp, at.offset))
-        if data.error_code:
-            raise broker_error(data.error_code, str(tp), needs="read", name=tp.topic)
+        check_result(data, str(tp), needs="read", name=tp.topic)
         if (common_end := data.diverging_epoch.end_offset) >= 0:
             return Fetched(topic_id, at, Cursor(min(common_end, at.offset)), is_truncated=True)
         try:

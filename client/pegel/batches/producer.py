@@ -14,14 +14,10 @@ from dataclasses import dataclass, field
 from pegel.client import AsyncClient
 from pegel.cluster.coordinator import Coordinator, Kind
 from pegel.cluster.network.pool import Endpoint
-from pegel.errors import BrokerError, TransactionError, broker_error, to_error_code
-from pegel.producer.transactions import OLD_END, OLD_PRODUCE
-from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.add_partitions_to_txn import (
-    AddPartitionsToTxnRequest,
-    AddPartitionsToTxnResponse,
-    AddPartitionsToTxnTopic,
-)
+from pegel.errors import BrokerError, TransactionError, broker_error, check_result, to_error_code
+from pegel.producer.transactions import OLD_END, OLD_PRODUCE, join_request
+from pegel.protocol.errors import ErrorCode, Result
+from pegel.protocol.messages.add_partitions_to_txn import AddPartitionsToTxnResponse
 from pegel.protocol.messages.end_txn import EndTxnRequest, EndTxnResponse
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
 from pegel.protocol.messages.produce import (
@@ -104,13 +100,9 @@ class BatchProducer:
             transaction_timeout_ms=int(self._transaction_timeout * 1000),
         )
         response = await self._coordinator.ask(
-            request,
-            InitProducerIdResponse,
-            lambda answer: answer.error_code,
-            timeout=self._timeout,
-            every=True,
+            request, InitProducerIdResponse, timeout=self._timeout, every=True
         )
-        self._check(response.error_code)
+        self._check(response)
         self._producer_id, self._epoch = response.producer_id, response.producer_epoch
 
     async def send(self, batches: _Batches) -> dict[TopicPartition, Appended]:
@@ -150,26 +142,16 @@ class BatchProducer:
         response = await self._cluster.pool.ask(
             self._committer, request, EndTxnResponse, max_version=OLD_END
         )
-        self._check(response.error_code)
+        self._check(response)
         self._joined.clear()
 
-    def _check(self, code: int) -> None:
-        if code:
-            what = f"transactional id {self._name!r}"
-            raise broker_error(code, what, needs="write", name=self._name)
+    def _check(self, response: Result) -> None:
+        check_result(response, f"transactional id {self._name!r}", needs="write", name=self._name)
 
     async def _join(self, results: Mapping[TopicPartition, Appended]) -> None:
         """Add the partitions to the transaction; if one is refused, retry without it."""
         while new := [tp for tp, r in results.items() if not r.refusal and tp not in self._joined]:
-            topics = {tp.topic: AddPartitionsToTxnTopic(name=tp.topic) for tp in new}
-            for tp in new:
-                topics[tp.topic].partitions.append(tp.partition)
-            request = AddPartitionsToTxnRequest(
-                v3_and_below_transactional_id=self._name,
-                v3_and_below_producer_id=self._producer_id,
-                v3_and_below_producer_epoch=self._epoch,
-                v3_and_below_topics=list(topics.values()),
-            )
+            request = join_request(self._name, self._producer_id, self._epoch, new)
             response = await self._coordinator.ask(
                 request,
                 AddPartitionsToTxnResponse,

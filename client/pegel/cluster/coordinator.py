@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 from enum import IntEnum
+from operator import attrgetter
 from typing import TypeVar
 
 from pegel.cluster.cancelled_tasks import cancelled_request
@@ -15,14 +16,12 @@ from pegel.errors import (
     PegelError,
     RequestTimeoutError,
     broker_error,
+    check_result,
     is_better_reason,
     to_error_code,
 )
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.find_coordinator import (
-    FindCoordinatorRequest,
-    FindCoordinatorResponse,
-)
+from pegel.protocol.messages.find_coordinator import FindCoordinatorRequest, FindCoordinatorResponse
 from pegel.protocol.schema import Message
 from pegel.runtime.scheduling.timeouts import unless
 from pegel.text.plurals import counted, span
@@ -89,17 +88,14 @@ class Coordinator:
         )
         response = await self._cluster.ask_hedged(request, FindCoordinatorResponse, timeout=timeout)
         found = response.coordinators[0] if response.coordinators else response
-        if found.error_code:
-            raise broker_error(
-                found.error_code, self._what, found.error_message, needs=self.needs, name=self.name
-            )
+        check_result(found, self._what, needs=self.needs, name=self.name)
         return Endpoint(found.node_id, found.host, found.port)
 
     async def ask(
         self,
         request: Message,
         response_type: type[M],
-        error_of: Callable[[M], int],
+        error_of: Callable[[M], int] = attrgetter("error_code"),
         *,
         timeout: float,
         wait: float = 0.0,
@@ -112,6 +108,7 @@ class Coordinator:
         The response may still contain any error except those of finding the coordinator.
 
         Args:
+            error_of: returns the code that concerns the coordinator.
             timeout: seconds for which to keep retrying.
             wait: additional seconds that a healthy coordinator may take to respond.
             newest: the highest version allowed.
@@ -217,9 +214,7 @@ async def find_coordinators(
         }
     found: dict[str, Endpoint] = {}
     for c in response.coordinators:
-        if c.error_code:
-            what = f"{_WORDS[kind]} {c.key!r}"
-            raise broker_error(c.error_code, what, c.error_message, needs="describe", name=c.key)
+        check_result(c, f"{_WORDS[kind]} {c.key!r}", needs="describe", name=c.key)
         found[c.key] = Endpoint(c.node_id, c.host, c.port)
     left_out = [name for name in names if name not in found]
     if left_out:

@@ -3,12 +3,19 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.cluster.request_splitting import in_portions
-from pegel.errors import PegelError, RequestTimeoutError, broker_error, is_better_reason
+from pegel.errors import (
+    PegelError,
+    RequestTimeoutError,
+    TopicNotFoundError,
+    broker_error,
+    is_better_reason,
+)
 from pegel.protocol.messages.list_offsets import (
     ListOffsetsPartition,
     ListOffsetsRequest,
@@ -17,11 +24,13 @@ from pegel.protocol.messages.list_offsets import (
 )
 from pegel.runtime.scheduling.steps import ELEMENTS_PER_TURN
 from pegel.runtime.scheduling.timeouts import time_limit
-from pegel.text.plurals import counted, span
+from pegel.text.plurals import no_partition, span
 from pegel.types import TopicPartition
 
 if TYPE_CHECKING:  # brokers use ``ask_leader`` without the rest of the client
     from pegel.cluster.cluster import Cluster
+
+T = TypeVar("T")
 
 # Special timestamps.
 LATEST = -1
@@ -55,42 +64,51 @@ async def list_offsets(
         TopicNotFoundError, BrokerError, ConnectionFailedError: for the first partition that has no
             result.
     """
-    found: dict[TopicPartition, OffsetAndTime] = {}
+    ask = partial(
+        ask_while_leading, cluster, total_timeout=timeout, isolation_level=isolation_level
+    )
+    return await ask_leaders(cluster, times, ask, timeout=timeout)
+
+
+async def ask_leaders(
+    cluster: Cluster,
+    wanted: Mapping[TopicPartition, int],
+    ask: Callable[..., Awaitable[tuple[dict[TopicPartition, T], dict[TopicPartition, PegelError]]]],
+    *,
+    timeout: float,
+    needs: str = "describe",
+) -> dict[TopicPartition, T]:
+    """Ask each partition's leader, and retry until all have a result. Raises as ``list_offsets``.
+
+    ``ask(leader, some, timeout=…)`` returns one request's results, and the errors of the others.
+    """
+    found: dict[TopicPartition, T] = {}
     deadline = cluster.clock.monotonic() + timeout
-    missing = dict(times)
+    missing = dict(wanted)
     errors: dict[TopicPartition, PegelError] = {}
     attempts = 0
     cluster.metadata.want(tp.topic for tp in missing)
     while missing:
-        left = deadline - cluster.clock.monotonic()
+        left = max(0.001, deadline - cluster.clock.monotonic())
         by_leader: dict[Endpoint, dict[TopicPartition, int]] = {}
-        for number, (tp, time) in enumerate(missing.items(), 1):
+        for number, (tp, value) in enumerate(missing.items(), 1):
             if number % ELEMENTS_PER_TURN == 0:
                 await asyncio.sleep(0)
             topic = await cluster.metadata.topic(
-                tp.topic, timeout=max(0.001, left), partition=tp.partition
+                tp.topic, timeout=left, needs=needs, partition=tp.partition
             )
-            if not 0 <= tp.partition < len(topic.partitions):
-                raise broker_error(
-                    3, str(tp), f"the topic has {counted(len(topic.partitions), 'partition')}"
-                )
+            if not 0 <= tp.partition < (count := len(topic.partitions)):
+                raise TopicNotFoundError(no_partition(tp.topic, count, tp.partition))
             leader = cluster.metadata.view.leader(*tp)
             if leader is None:
                 errors[tp] = broker_error(5, str(tp))
             else:
-                by_leader.setdefault(leader, {})[tp] = time
+                by_leader.setdefault(leader, {})[tp] = value
         answers = await asyncio.gather(
             *(
-                ask_while_leading(
-                    cluster,
-                    leader,
-                    dict(portion),
-                    timeout=max(0.001, left),
-                    total_timeout=timeout,
-                    isolation_level=isolation_level,
-                )
-                for leader, wanted in by_leader.items()
-                for portion in in_portions(wanted.items())
+                ask(leader, dict(portion), timeout=left)
+                for leader, led in by_leader.items()
+                for portion in in_portions(led.items())
             )
         )
         for answer, failed in answers:
@@ -98,10 +116,10 @@ async def list_offsets(
             for tp, error in failed.items():
                 if is_better_reason(error, errors.get(tp), left=left, timeout=timeout):
                     errors[tp] = error
-        missing = {tp: time for tp, time in missing.items() if tp not in found}
+        missing = {tp: value for tp, value in missing.items() if tp not in found}
         if not missing:
             break
-        told = [errors[tp] for tp in missing]
+        told = [errors.get(tp) or _no_result(tp) for tp in missing]
         final = next((e for e in told if not e.retriable), None)
         left = deadline - cluster.clock.monotonic()
         if final is not None or left <= 0:
@@ -230,5 +248,9 @@ async def ask_leader(
                 found[tp] = OffsetAndTime(p.offset, p.timestamp, p.leader_epoch)
     for tp in times:
         if tp not in found and tp not in errors:
-            errors[tp] = broker_error(13, str(tp), "the broker returned no result for it")
+            errors[tp] = _no_result(tp)
     return found, errors
+
+
+def _no_result(tp: TopicPartition) -> PegelError:
+    return broker_error(13, str(tp), "the broker returned no result for it")

@@ -16,12 +16,7 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from pegel.cluster.cancelled_tasks import cancelled_request
-from pegel.cluster.metadata_cache import (
-    EPOCHS_COUNT_FROM,
-    NOT_THERE,
-    ClusterView,
-    Topic,
-)
+from pegel.cluster.metadata_cache import EPOCHS_COUNT_FROM, NOT_THERE, ClusterView, Topic
 from pegel.cluster.network.backoff import retry_pause
 from pegel.cluster.network.hedge import ask_hedged
 from pegel.cluster.network.pool import CONTROL, ConnectionPool, Endpoint, ask
@@ -37,15 +32,12 @@ from pegel.errors import (
     TopicNotFoundError,
     UnsupportedVersionError,
     broker_error,
+    check_result,
     is_shut_out,
 )
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.metadata import (
-    MetadataRequest,
-    MetadataRequestTopic,
-    MetadataResponse,
-)
+from pegel.protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponse
 from pegel.runtime import Clock
 from pegel.runtime.scheduling.timeouts import retrieve, time_limit
 from pegel.text.plurals import CREATE_TOPIC, span
@@ -139,20 +131,6 @@ class Metadata:
     def notify(self) -> None:
         for listener in list(self._listeners):
             listener()
-
-    def apply_leader(
-        self,
-        name: str,
-        partition: int,
-        leader: int,
-        leader_epoch: int,
-        endpoints: Iterable[Endpoint],
-    ) -> bool:
-        """Like ``ClusterView.apply_leader``, but notifies the listeners."""
-        changed = self.view.apply_leader(name, partition, leader, leader_epoch, endpoints)
-        if changed:
-            self.notify()
-        return changed
 
     async def topic(
         self,
@@ -531,8 +509,7 @@ class Metadata:
         began = self._clock.monotonic()
         response = await ask(connection, request, MetadataResponse, timeout=timeout)
         self._round_trips.append(self._clock.monotonic() - began)
-        if response.error_code:
-            raise broker_error(response.error_code, f"metadata from {endpoint}")
+        check_result(response, f"metadata from {endpoint}")
         self._told_by = endpoint.host, endpoint.port
         self._learn_brokers(response)
         if endpoint.node_id < 0 and response.brokers:

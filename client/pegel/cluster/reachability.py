@@ -6,6 +6,7 @@ import logging
 
 from pegel.cluster.metadata_cache import ClusterView
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
+from pegel.cluster.request_splitting import by_topic
 from pegel.runtime.clock import Clock
 from pegel.runtime.logging.limited_log import LimitedLog, some
 from pegel.types import TopicPartition
@@ -72,11 +73,8 @@ class Reachability:
     def _report_leaderless(self, now: float) -> None:
         known = self._leaderless_since if now - self._refreshed_at <= _RECENTLY else {}
         self._leaderless_since = {tp: known.get(tp, now) for tp in self._led_by(-1)}
-        by_topic: dict[str, list[int]] = {}
-        for tp, since in self._leaderless_since.items():
-            if now - since >= _LEADERLESS_FOR:
-                by_topic.setdefault(tp.topic, []).append(tp.partition)
-        for topic, partitions in by_topic.items():
+        old = [tp for tp, since in self._leaderless_since.items() if now - since >= _LEADERLESS_FOR]
+        for topic, partitions in by_topic(old).items():
             self._log.warning(
                 "topic %r has partitions without a leader: %s; `pegel cluster health` says why",
                 topic,

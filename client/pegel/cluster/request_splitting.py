@@ -20,3 +20,11 @@ def in_portions(things: Iterable[T], size: int | None = None) -> Iterator[list[T
     rest = iter(things)
     while portion := list(islice(rest, size or AT_ONCE)):
         yield portion
+
+
+def by_topic(pairs: Iterable[tuple[str, T]]) -> dict[str, list[T]]:
+    """Collect the partitions of each topic, or what a request says about them, in order."""
+    topics: dict[str, list[T]] = {}
+    for topic, partition in pairs:
+        topics.setdefault(topic, []).append(partition)
+    return topics

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.list_offsets import EARLIEST, LATEST
@@ -38,7 +39,6 @@ class Choice:
         self._waits_for_topics = options.wait_for_topic
         self._names = topics.names  # and those that match the patterns
         self._watch: TopicWatch | None = None
-        self._wake: Callable[[], None] | None = None
         self._reset_time = LATEST if options.offset_reset == "latest" else EARLIEST
         # Partitions that appear while the consumer runs are read from their beginning.
         self._start_of_new = self._reset_time
@@ -66,28 +66,22 @@ class Choice:
                 metadata.want(sorted(missing))
                 metadata.refresh_within(_LOOK_AGAIN)
 
-    async def watch_patterns(self) -> TopicWatch | None:
-        """Add the topics that match; the caller passes the result to ``follow``, or ends it."""
-        if self._has_group or not self.topics.patterns:
-            return None
-        watch = TopicWatch(
-            self._cluster, self.topics, self._on_topics, is_waiting=self._waits_for_topics
-        )
-        await watch.begin()
-        return watch
-
-    def follow(
-        self,
-        partitions: Sequence[TopicPartition],
-        watch: TopicWatch | None,
-        wake: Callable[[], None],
-    ) -> None:
-        """The consumer starts to run, with the result of ``find_partitions``.
+    async def watch_patterns(self, wake: Callable[[], None]) -> TopicWatch | None:
+        """Add the topics that match; the caller passes the result to ``follow``, or ends it.
 
         Args:
             wake: makes the fetcher look at the subscription again.
         """
-        self._watch, self._start_of_new, self._wake = watch, EARLIEST, wake
+        if self._has_group or not self.topics.patterns:
+            return None
+        found = partial(self._on_topics, wake)
+        watch = TopicWatch(self._cluster, self.topics, found, is_waiting=self._waits_for_topics)
+        await watch.begin()
+        return watch
+
+    def follow(self, partitions: Sequence[TopicPartition], watch: TopicWatch | None) -> None:
+        """The consumer starts to run, with the result of ``find_partitions``."""
+        self._watch, self._start_of_new = watch, EARLIEST
         self.look_for_missing()
         if not self.is_left_to_group:
             self._add(partitions)
@@ -121,12 +115,11 @@ class Choice:
         # With a group, the committed offsets decide where partitions start.
         self._subscription.add(partitions, None if self._has_group else self._reset_time)
 
-    def _on_topics(self, names: tuple[str, ...]) -> None:
+    def _on_topics(self, wake: Callable[[], None], names: tuple[str, ...]) -> None:
         """Switch to the topics that now match the patterns."""
         self._names = names
         for tp in list(self._subscription.states):
             if tp.topic not in names:
                 self._subscription.remove(tp)
         self.add_new_partitions()
-        if self._wake is not None:  # An idle fetcher would wait for the next metadata.
-            self._wake()
+        wake()  # An idle fetcher would wait for the next metadata.

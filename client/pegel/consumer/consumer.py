@@ -13,7 +13,6 @@ from typing import Generic
 from pegel.arguments.checks import as_timeout, created_by
 from pegel.arguments.integers import as_int
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.ending import AFTER_ANY_EXCEPTION, closing, leave_block
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST
@@ -21,13 +20,11 @@ from pegel.cluster.overlapping_closes import OverlappingCloses
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.choice import Choice
-from pegel.consumer.commits.offsets import commit_offsets, next_offsets
-from pegel.consumer.commits.topic_ids import TopicIds
+from pegel.consumer.commits.offsets import Keep, commit_offsets, next_offsets
 from pegel.consumer.group.hooks import RebalanceCallbacks
 from pegel.consumer.group.in_transaction import InTransaction
 from pegel.consumer.group.session import GroupSession
 from pegel.consumer.lifecycle import Lifecycle
-from pegel.consumer.members.classic_heartbeats import Identity
 from pegel.consumer.opening import Opening
 from pegel.consumer.polling import Poller
 from pegel.consumer.reading.cursor import Loop
@@ -38,11 +35,7 @@ from pegel.consumer.running import RunningConsumer
 from pegel.consumer.seeking import as_offset
 from pegel.consumer.subscription import PartitionState, Subscription
 from pegel.consumer.topics import Topics
-from pegel.errors import (
-    CommitFailedError,
-    ConnectionFailedError,
-    RequestTimeoutError,
-)
+from pegel.errors import CommitFailedError, ConnectionFailedError, RequestTimeoutError
 from pegel.metrics import clients
 from pegel.text.parsing.times import to_milliseconds
 from pegel.text.plurals import span
@@ -104,6 +97,7 @@ class Consumer(Generic[K, V]):
         self._subscription = Subscription(options.partition_fetch_bytes)
         self._choice = Choice(cluster, options, self._subscription, topics, partitions)
         self._progress = Progress(self._subscription)
+        self._keep: Keep = commit_offsets  # for commits by hand, and for automatic ones
         self._opening = Opening(cluster, options)
         self._running: RunningConsumer[K, V] | None = None
         self._stats = clients.watch_consumer(self)
@@ -523,7 +517,7 @@ class Consumer(Generic[K, V]):
             )
         # The look-ups have refreshed the metadata, and a topic may have other partitions now.
         partitions = await choice.find_partitions(wait)
-        watch = await choice.watch_patterns()
+        watch = await choice.watch_patterns(self._wake_fetcher)
         if self._closed or self._running is not None:
             if watch is not None:
                 watch.end()
@@ -545,8 +539,12 @@ class Consumer(Generic[K, V]):
             ends=origin.ends,
         )
         metadata.listen(self._on_metadata)
-        choice.follow(partitions, watch, self._running.fetcher.wake)
+        choice.follow(partitions, watch)
         await self._running.start_at(origin, wait)
+
+    def _wake_fetcher(self) -> None:
+        if self._running is not None:
+            self._running.fetcher.wake()
 
     def _on_metadata(self) -> None:
         # The client refers to its consumers only weakly. This listener keeps a running one alive,
@@ -698,17 +696,6 @@ class Consumer(Generic[K, V]):
         if self._progress.in_transaction:
             raise ValueError("the consumer is part of another transaction, which has to end first")
         return InTransaction(self._progress, running.group, self._options, running.seeker.rewind)
-
-    async def _keep(
-        self,
-        coordinator: Coordinator,
-        offsets: Mapping[TopicPartition, CommittedOffset],
-        who: Identity | None,
-        timeout: float,
-        ids: TopicIds,
-    ) -> None:
-        """Commit offsets, by hand or automatically."""
-        await commit_offsets(coordinator, offsets, who, timeout, ids)
 
 
 def _deadline(timeout: float | None) -> float | None:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any, Generic
 
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.coordinator import Coordinator
-from pegel.consumer.commits.topic_ids import TopicIds
+from pegel.consumer.commits.offsets import commit_offsets
 from pegel.consumer.consumer import Consumer
-from pegel.consumer.members.classic_heartbeats import Identity
 from pegel.consumer.reading.progress import Progress
 from pegel.consumer.subscription import Subscription
 from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, K, TopicPartition, V
@@ -81,6 +81,7 @@ class InterceptedConsumer(Consumer[K, V]):
             one.configure(info)
         super().__init__(**settings)
         self._progress = _ShownProgress(self._subscription, self._show)
+        self._keep = partial(_commit_and_tell, self._interceptors)
 
     async def _read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
         batch = await super()._read(timeout, reader)
@@ -103,17 +104,17 @@ class InterceptedConsumer(Consumer[K, V]):
             except Exception:
                 _log.exception("on_consume of %r failed", one)
 
-    async def _keep(
-        self,
-        coordinator: Coordinator,
-        offsets: Mapping[TopicPartition, CommittedOffset],
-        who: Identity | None,
-        timeout: float,
-        ids: TopicIds,
-    ) -> None:
-        await super()._keep(coordinator, offsets, who, timeout, ids)
-        for one in self._interceptors:
-            try:
-                one.on_commit(dict(offsets))
-            except Exception:
-                _log.exception("on_commit of %r failed", one)
+
+async def _commit_and_tell(
+    interceptors: Sequence[ConsumerInterceptor[Any, Any]],
+    coordinator: Coordinator,
+    offsets: Mapping[TopicPartition, CommittedOffset],
+    *others: Any,
+) -> None:
+    """Like ``commit_offsets``; afterwards, the interceptors see the offsets."""
+    await commit_offsets(coordinator, offsets, *others)
+    for one in interceptors:
+        try:
+            one.on_commit(dict(offsets))
+        except Exception:
+            _log.exception("on_commit of %r failed", one)

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from pegel.cluster.list_offsets import ask_leader
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
 from pegel.cluster.request_splitting import in_portions
-from pegel.errors import PegelError, RequestTimeoutError, broker_error, left_out
+from pegel.errors import PegelError, RequestTimeoutError, check_result, left_out
 from pegel.monitoring.lag import LogBytes, RecordAt
 from pegel.monitoring.next_record import Batches, NextRecord, find_next_record
 from pegel.protocol.errors import ErrorCode
@@ -198,8 +198,7 @@ class LeaderQuestions:
                 raise left_out(str(tp))
             if data.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:  # it has just been deleted
                 break
-            if data.error_code:
-                raise broker_error(data.error_code, str(tp), needs="read", name=tp.topic)
+            check_result(data, str(tp), needs="read", name=tp.topic)
             if isinstance(data.records, bytes | bytearray | memoryview) and len(data.records):
                 aborted = [(a.producer_id, a.first_offset) for a in data.aborted_transactions or ()]
                 return Batches(data.records, aborted, is_decided=committed)

@@ -11,14 +11,15 @@ from functools import partial
 from itertools import accumulate
 from typing import Any
 
+from pegel.arguments.integers import as_int
 from pegel.cluster.cluster import Cluster
 from pegel.producer.accumulator import PartitionQueue
 from pegel.producer.batch import ManyDelivery, ProducerBatch
+from pegel.producer.checks import as_fields, check_timestamp, record_size
 from pegel.producer.columns import Columns
 from pegel.producer.partitioner import StickyPartitioner, grouped
 from pegel.producer.sender import Sender
 from pegel.protocol.mypyc_support import Forwarded
-from pegel.types import Headers
 
 # Records of one call that have no key go to different partitions in shares of this size or more,
 # which is the size of a batch of Kafka's own producer.
@@ -32,25 +33,21 @@ Place = tuple[PartitionQueue, ProducerBatch, int]
 
 
 class SerializedRecord:
-    """The arguments of ``send``, with key and value as bytes.
+    """The arguments of ``send``, checked and converted. Raises as ``record_size``, or TypeError.
 
     Topic and partition have not been checked yet, so they may be of any type.
     """
 
-    __slots__ = ("headers", "key", "partition", "timestamp", "topic", "value")
+    __slots__ = ("headers", "key", "partition", "size", "timestamp", "topic", "value")
 
     def __init__(
-        self,
-        topic: Any,
-        value: bytes | None,
-        key: bytes | None,
-        partition: Any,
-        headers: Headers,
-        timestamp: int | None,
+        self, topic: Any, value: Any, key: Any, partition: Any, headers: Any, timestamp: Any
     ) -> None:
-        self.topic, self.partition = topic, partition
-        self.value, self.key = value, key
-        self.headers, self.timestamp = headers, timestamp
+        self.topic = topic
+        self.partition: Any = None if partition is None else as_int(partition)
+        self.timestamp = None if timestamp is None else check_timestamp(timestamp)
+        self.value, self.key, self.headers = as_fields(value, key, headers)
+        self.size = record_size(self.value, self.key, self.headers)
 
 
 class RecordAppender:
@@ -63,12 +60,12 @@ class RecordAppender:
         self._sticky = StickyPartitioner(cluster.random, self._view.leader)
         self._looked_at: dict[str, float] = {}  # metadata refresh that caused the last switch
 
-    def put_one(self, record: SerializedRecord, size: int, count: int) -> Place:
-        """Put a record into its batch; ``size`` bytes of memory have been acquired for it.
+    def put_one(self, record: SerializedRecord, count: int) -> Place:
+        """Put a record into its batch; the memory for it has been acquired.
 
         ``count``: how many partitions the topic has.
         """
-        topic, key, partition = record.topic, record.key, record.partition
+        topic, key, partition, size = record.topic, record.key, record.partition, record.size
         sender = self._sender
         if partition is None and key is not None:
             try:

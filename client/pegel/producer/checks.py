@@ -67,9 +67,20 @@ def as_headers(headers: Any) -> Headers:
     return pairs
 
 
-def column_as_headers(column: Sequence[Any]) -> Sequence[Headers]:
-    """Like ``as_headers``, for each record."""
-    return list(map(as_headers, column)) if -1 in usual_sizes(column) else column
+def as_fields(
+    value: object, key: object, headers: object
+) -> tuple[bytes | None, bytes | None, Headers]:
+    """Convert the text and the dict that a record may have. Raises TypeError or ValueError."""
+    return as_bytes("value", value), as_bytes("key", key), as_headers(headers)
+
+
+def measure_headers(column: Sequence[Any]) -> tuple[Sequence[Headers], list[int]]:
+    """Like ``as_headers``, for each record; also returns upper bounds of the encoded sizes."""
+    sizes = usual_sizes(column)
+    if -1 not in sizes:
+        return column, sizes
+    pairs = list(map(as_headers, column))
+    return pairs, list(map(_headers_size, pairs))
 
 
 def record_size(value: bytes | None, key: bytes | None, headers: Headers) -> int:
@@ -137,7 +148,7 @@ def unchanged_timestamps(timestamps: Iterable[int]) -> list[int | datetime]:
 def record_sizes(
     values: Sequence[bytes | None],
     keys: Sequence[bytes | None] | None,
-    headers: Sequence[Headers] | None,
+    header_sizes: Sequence[int],
 ) -> list[int]:
     """Upper bounds of the encoded sizes of small records, in bytes.
 
@@ -150,9 +161,8 @@ def record_sizes(
     except TypeError:
         pairs = zip(values, given, strict=False)
         sizes = [RECORD_OVERHEAD + len(value or b"") + len(key or b"") for value, key in pairs]
-    if headers is not None:
-        extras = usual_sizes(headers)
-        sizes = list(map(add, sizes, map(_headers_size, headers) if -1 in extras else extras))
+    if header_sizes:
+        sizes = list(map(add, sizes, header_sizes))
     largest = max(sizes)
     if largest > MAX_BATCH_BYTES:
         raise _too_large(largest)

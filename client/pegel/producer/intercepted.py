@@ -14,12 +14,12 @@ from pegel.cluster.cluster import Cluster
 from pegel.config import ProducerOptions
 from pegel.errors import BufferFullError
 from pegel.producer.batch import Delivery, ManyDelivery, OnDelivery
-from pegel.producer.checks import as_column, as_headers, check_columns
-from pegel.producer.interceptors import Intercepted, Interceptors, ProducerInterceptor
+from pegel.producer.checks import as_column, check_columns
+from pegel.producer.interceptors import Intercepted, Interceptors, ProducerInterceptor, given_record
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
 from pegel.producer.serializers import Serializers
-from pegel.types import GivenHeaders, K_contra, ProducerRecord, RecordMetadata, V_contra
+from pegel.types import GivenHeaders, K_contra, RecordMetadata, V_contra
 
 
 class InterceptedProducer(Producer[K_contra, V_contra]):
@@ -48,25 +48,9 @@ class InterceptedProducer(Producer[K_contra, V_contra]):
         timestamp: int | datetime | None = None,
         timeout: float | None = None,
     ) -> RecordMetadata:
-        sent = self.interceptors.on_send(
-            ProducerRecord(
-                topic, value, key, as_int(partition), as_headers(headers), as_int(timestamp)
-            )
-        )
-        record = sent.record
-        try:
-            metadata = await super().send(
-                topic,
-                record.value,
-                key=record.key,
-                partition=record.partition,
-                headers=record.headers,
-                timestamp=record.timestamp,
-                timeout=timeout,
-            )
-        except BaseException as error:
-            sent.refused(error)
-            raise
+        given = given_record(topic, value, key, partition, headers, timestamp)
+        with self.interceptors.on_send(given) as sent:
+            metadata = await super().send(topic, **sent.arguments(), timeout=timeout)
         sent(None, metadata)
         return metadata
 
@@ -81,26 +65,9 @@ class InterceptedProducer(Producer[K_contra, V_contra]):
         timestamp: int | datetime | None = None,
         on_delivery: OnDelivery | None = None,
     ) -> Delivery:
-        sent = self.interceptors.on_send(
-            ProducerRecord(
-                topic, value, key, as_int(partition), as_headers(headers), as_int(timestamp)
-            ),
-            on_delivery,
-        )
-        record = sent.record
-        try:
-            return await super().send_soon(
-                topic,
-                record.value,
-                key=record.key,
-                partition=record.partition,
-                headers=record.headers,
-                timestamp=record.timestamp,
-                on_delivery=sent,
-            )
-        except BaseException as error:
-            sent.refused(error)
-            raise
+        given = given_record(topic, value, key, partition, headers, timestamp)
+        with self.interceptors.on_send(given, on_delivery) as sent:
+            return await super().send_soon(topic, **sent.arguments(), on_delivery=sent)
 
     async def _put_many(
         self,
@@ -159,11 +126,7 @@ class InterceptedProducer(Producer[K_contra, V_contra]):
         """Make records of the columns, and show them to the interceptors."""
         values, keys = self._read_columns(topic, given_values, given_keys)
         headers = None if headers is None else as_column(headers)
-        times: Sequence[int | datetime] | int | None
-        if timestamps is None or isinstance(timestamps, int):
-            times = timestamps
-        else:
-            times = [as_int(time) for time in as_column(timestamps)]
+        times = timestamps if isinstance(timestamps, int | None) else as_column(timestamps)
         check_columns(values, keys, headers, times)
         columns = zip(
             values,
@@ -173,9 +136,7 @@ class InterceptedProducer(Producer[K_contra, V_contra]):
             strict=False,  # of the same length, or endless
         )
         return [
-            self.interceptors.on_send(
-                ProducerRecord(topic, value, key, partition, as_headers(header), time)
-            )
+            self.interceptors.on_send(given_record(topic, value, key, partition, header, time))
             for value, key, header, time in columns
         ]
 

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Generic
 
+from pegel.arguments.integers import as_int
 from pegel.cluster.client_info import ClientInfo
 from pegel.errors import PegelError
 from pegel.producer.batch import DeliveryWatcher, OnDelivery, call_back
@@ -77,6 +78,14 @@ class Interceptors(Generic[K, V]):
         return Intercepted(record, self._each, seen, on_delivery)
 
 
+def given_record(
+    topic: str, value: V | None, key: K | None, partition: Any, headers: Any, timestamp: Any
+) -> ProducerRecord[K, V]:
+    """Return the arguments of ``send`` as interceptors see them."""
+    pairs = as_headers(headers)
+    return ProducerRecord(topic, value, key, as_int(partition), pairs, as_int(timestamp))
+
+
 def _checked(new: ProducerRecord[K, V], old: ProducerRecord[K, V]) -> ProducerRecord[K, V]:
     """Return ``new``, or raise an error if it cannot be sent in place of ``old``."""
     if not isinstance(new, ProducerRecord):
@@ -92,7 +101,7 @@ def _checked(new: ProducerRecord[K, V], old: ProducerRecord[K, V]) -> ProducerRe
 
 
 class Intercepted(DeliveryWatcher, Generic[K, V]):
-    """A record on its way; calling it reports the outcome."""
+    """A record on its way; a call, or an error in its ``with`` block, reports the outcome."""
 
     __slots__ = ("_each", "_on_delivery", "_seen", "record")
 
@@ -105,6 +114,18 @@ class Intercepted(DeliveryWatcher, Generic[K, V]):
     ) -> None:
         self.record, self._each, self._seen, self._on_delivery = record, each, seen, on_delivery
         self.takes_errors = on_delivery is not None
+
+    def arguments(self) -> dict[str, Any]:
+        """The arguments of ``send`` for the record that the interceptors have made."""
+        names = "value", "key", "partition", "headers", "timestamp"
+        return {name: getattr(self.record, name) for name in names}
+
+    def __enter__(self) -> Intercepted[K, V]:
+        return self
+
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
+        if error is not None:
+            self.refused(error)
 
     def __call__(self, error: Exception | None, metadata: RecordMetadata | None) -> None:
         self._tell(error, metadata)

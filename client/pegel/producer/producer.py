@@ -52,17 +52,14 @@ from pegel.producer.batch import (
     tell,
 )
 from pegel.producer.checks import (
-    as_bytes,
     as_column,
-    as_headers,
     check_columns,
     check_partition,
     check_timestamp,
     check_timestamps,
     column_as_bytes,
-    column_as_headers,
     lacks_partition,
-    record_size,
+    measure_headers,
     record_sizes,
 )
 from pegel.producer.closing import close_sender
@@ -112,7 +109,7 @@ class Producer(Generic[K_contra, V_contra]):
         self._serializers_found = Lookups(self.serializers.find, _no_serializer)
         self._reservations = self._sender.reservations
         self._keys = self._sender.keys
-        self._chooses = callable(options.partitioner)
+        self._chooses = callable(options.partitioner)  # the user's function chooses for keys
         self._converts = self.serializers.are_needed
         self._loop = asyncio.get_running_loop()
         self._loop_runs = self._loop.is_running
@@ -176,32 +173,19 @@ class Producer(Generic[K_contra, V_contra]):
         """
         self._check_loop()
         ends = None if timeout is None else self._loop.time() + (timeout := as_timeout(timeout))
-        if partition is not None:
-            partition = as_int(partition)
-        if timestamp is not None:
-            timestamp = check_timestamp(timestamp)
-        if self.serializers.depend_on_topics:
-            await self._find_serializers(topic, (value,), (key,), timeout)
         data: Any = value
         key_data: Any = key
         if self._converts:
+            if self.serializers.depend_on_topics:
+                await self._find_serializers(topic, (value,), (key,), timeout)
             data, key_data = self.serializers.record(topic, value, key)
-        data, key_data = as_bytes("value", data), as_bytes("key", key_data)
-        record = SerializedRecord(topic, data, key_data, partition, as_headers(headers), timestamp)
-        size = record_size(data, key_data, record.headers)
-        place = self._put_now(record, size) or await self._put_later(record, size, ends)
-        return await self._send(place, ends, timeout)
-
-    def _send(
-        self, place: Place, ends: float | None, timeout: float | None
-    ) -> Awaitable[RecordMetadata]:
-        """Finish ``send``, whose ``timeout`` expires at the loop time ``ends``."""
-        _, batch, index = place
+        record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
+        _, batch, index = self._put_now(record) or await self._put_later(record, ends)
         batch.alone += 1
         self._sender.wake()
         if ends is None:
-            return acknowledged(batch, index)
-        return acknowledged_within(batch, index, ends, timeout or 0)
+            return await acknowledged(batch, index)
+        return await acknowledged_within(batch, index, ends, timeout or 0)
 
     async def send_soon(
         self,
@@ -245,15 +229,8 @@ class Producer(Generic[K_contra, V_contra]):
             delivery = reservations.put(topic, data, key_data, partition, headers, on_delivery)
             if delivery is not None:
                 return delivery
-        if partition is not None:
-            partition = as_int(partition)
-        if timestamp is not None:
-            timestamp = check_timestamp(timestamp)
-        data, key_data = as_bytes("value", data), as_bytes("key", key_data)
-        record = SerializedRecord(topic, data, key_data, partition, as_headers(headers), timestamp)
-        size = record_size(data, key_data, record.headers)
-        place = self._put_now(record, size)
-        queue, batch, index = place or await self._put_later(record, size, None)
+        record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
+        queue, batch, index = self._put_now(record) or await self._put_later(record, None)
         delivery = deliver(batch, index)
         if on_delivery is not None:
             tell(batch, index, on_delivery, copy_context())
@@ -294,7 +271,7 @@ class Producer(Generic[K_contra, V_contra]):
             return None
         return self._keys.partition(key, len(known.partitions))
 
-    def _put_now(self, record: SerializedRecord, size: int) -> Place | None:
+    def _put_now(self, record: SerializedRecord) -> Place | None:
         """Put a record into its batch; ``None`` if that requires waiting."""
         topic, partition = record.topic, record.partition
         if self._transactor is not None:
@@ -303,13 +280,13 @@ class Producer(Generic[K_contra, V_contra]):
         if known is None or self._closed or self._lookups.hold(topic):
             return None
         count = len(known.partitions)
-        if lacks_partition(count, partition) or not self._sender.memory.try_acquire(size):
+        if lacks_partition(count, partition) or not self._sender.memory.try_acquire(record.size):
             return None
-        return self._appender.put_one(record, size, count)
+        return self._appender.put_one(record, count)
 
-    async def _put_later(self, record: SerializedRecord, size: int, ends: float | None) -> Place:
+    async def _put_later(self, record: SerializedRecord, ends: float | None) -> Place:
         """Put a record into its batch, once the topic is known and there is memory for it."""
-        topic, partition = record.topic, record.partition
+        topic, partition, size = record.topic, record.partition, record.size
         wait = self._options.delivery_timeout if ends is None else ends - self._loop.time()
         ends = self._loop.time() + wait
         transaction = self._transaction()
@@ -318,7 +295,7 @@ class Producer(Generic[K_contra, V_contra]):
         if not sender.memory.try_acquire(size):
             await sender.wait_for_memory(size, ends - self._loop.time())
         self._check_goes_on(transaction, size)
-        return self._appender.put_one(record, size, count)
+        return self._appender.put_one(record, count)
 
     async def send_many(
         self,
@@ -470,11 +447,11 @@ class Producer(Generic[K_contra, V_contra]):
                 )
             some_values = column_as_bytes("value", some_values)
             some_keys = None if some_keys is None else column_as_bytes("key", some_keys)
-            some_headers = None if headers is None else column_as_headers(headers[some])
-            sizes.fromlist(record_sizes(some_values, some_keys, some_headers))
+            some_headers, header_sizes = measure_headers(headers[some] if headers else ())
+            sizes.fromlist(record_sizes(some_values, some_keys, header_sizes))
             data += some_values
             key_data += some_keys or ()
-            pairs += some_headers or ()
+            pairs += some_headers
             if not isinstance(timestamps, int):
                 times += check_timestamps(timestamps[some])
         return Columns(
@@ -549,11 +526,6 @@ class Producer(Generic[K_contra, V_contra]):
         self._transaction()
         known = self._view.topics.get(topic)
         return None if known is None else len(known.partitions)
-
-    @property
-    def _has_own_partitioner(self) -> bool:
-        """Whether the user's function chooses the partitions of keys."""
-        return self._chooses
 
     def _choose_now(self, topic: str, key: bytes) -> int | None:
         """Return the key's partition; ``None`` if any will do, or the topic is not known yet.

@@ -12,7 +12,7 @@ from pegel.errors import (
     PegelError,
     UnsupportedVersionError,
     allowing,
-    broker_error,
+    check_result,
 )
 from pegel.producer.accumulator import PartitionQueue
 from pegel.producer.idempotence import ProducerIdentity
@@ -114,8 +114,7 @@ async def ask_identity(
                 )
             if response.error_code == ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
                 await _connect_to_another_broker(cluster)
-            if response.error_code:
-                raise broker_error(response.error_code, "producer id")
+            check_result(response, "producer id")
             return ProducerIdentity(response.producer_id, response.producer_epoch)
         except UnsupportedVersionError as error:
             refused = UnsupportedVersionError(

@@ -9,14 +9,9 @@ from datetime import datetime
 from typing import Any
 
 from pegel.errors import PegelError
-from pegel.producer.batch import (
-    Delivery,
-    ManyDelivery,
-    OnDelivery,
-    ProducerBatch,
-    deliver,
-)
-from pegel.producer.checks import check_timestamps, column_as_bytes, record_sizes
+from pegel.producer.appender import SerializedRecord
+from pegel.producer.batch import Delivery, ManyDelivery, OnDelivery, ProducerBatch, deliver
+from pegel.producer.checks import check_timestamps, column_as_bytes, measure_headers, record_sizes
 from pegel.producer.columns import Columns
 from pegel.producer.headers import frozen
 from pegel.producer.losses import Loss
@@ -109,6 +104,18 @@ class RecordChunk:
             put_at(self.callbacks, index, on_delivery, None)
         return index
 
+    def add_record(self, record: SerializedRecord, on_delivery: OnDelivery | None) -> int:
+        """Like ``add``, for a record that has taken the long way."""
+        return self.add(
+            record.value,
+            record.key,
+            record.partition,
+            record.headers,
+            timestamp=record.timestamp,
+            on_delivery=on_delivery,
+            size=record.size,
+        )
+
     def trim(self) -> None:
         """Remove what an interrupted call has left, or the next record would get it.
 
@@ -136,7 +143,7 @@ class RecordChunk:
         if any(time is not None for time in timestamps):
             times = [self.timestamp if time is None else time for time in timestamps]
             self.timestamps = list(check_timestamps(times))
-        self.sizes = record_sizes(self.values, self.keys or None, headers if self.headers else None)
+        self.sizes = record_sizes(self.values, self.keys or None, measure_headers(self.headers)[1])
 
     def close(self) -> None:
         """Nothing more will be added: give the columns that are in use their full length."""

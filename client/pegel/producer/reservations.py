@@ -12,7 +12,7 @@ from typing import Any
 
 from pegel.producer.accumulator import BufferMemory
 from pegel.producer.batch import RECORD_OVERHEAD, Delivery, ProducerBatch, tell
-from pegel.producer.checks import as_headers
+from pegel.producer.checks import as_fields
 from pegel.producer.headers import frozen, usual_size
 from pegel.producer.partitioner import KeyPartitioner
 from pegel.producer.sparse_columns import put_at
@@ -24,10 +24,6 @@ _ALL_BYTES = 2 * 1024 * 1024
 # Space is reserved if a record follows the previous one this closely. Reserved records share one
 # timestamp; otherwise, the clock is read for each.
 _ROW_MS = 5
-
-
-def encoded(data: Any) -> Any:
-    return data.encode() if type(data) is str else data
 
 
 def plain_size(value: Any, key: Any, headers: Any) -> int:
@@ -89,7 +85,7 @@ class Reservations:
         reserved = self._topics.get(topic)
         size = plain_size(value, key, headers)
         if size < 0:
-            value, key, headers = encoded(value), encoded(key), as_headers(headers)
+            value, key, headers = as_fields(value, key, headers)
             size = plain_size(value, key, headers)
         if reserved is None or size < 0:
             return None

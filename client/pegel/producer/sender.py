@@ -53,11 +53,7 @@ from pegel.producer.without_acks import (
     wait_until_received,
 )
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.produce import (
-    NodeEndpoint,
-    PartitionProduceResponse,
-    ProduceResponse,
-)
+from pegel.protocol.messages.produce import NodeEndpoint, PartitionProduceResponse, ProduceResponse
 from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
 from pegel.protocol.schema import Message
 from pegel.text.plurals import counted
@@ -626,9 +622,11 @@ class Sender:
         if what is BatchAction.MOVED:
             leader = answer.current_leader
             endpoints = [Endpoint(node.node_id, node.host, node.port) for node in nodes]
-            if not self._cluster.metadata.apply_leader(
+            if self._view.apply_leader(
                 queue.topic, queue.partition, leader.leader_id, leader.leader_epoch, endpoints
             ):
+                self._cluster.metadata.notify()
+            else:
                 self._cluster.metadata.request_refresh()
                 known_now = self._view.partition(queue.topic, queue.partition)
                 if known_now is None or known_now.leader_epoch <= queue.tried_epoch:

@@ -9,9 +9,11 @@ level, partitions join by a request of their own.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum
 
+from pegel.cluster.request_splitting import by_topic
 from pegel.errors import (
     BrokerError,
     PegelError,
@@ -29,10 +31,7 @@ from pegel.protocol.messages.add_partitions_to_txn import (
     AddPartitionsToTxnTopic,
 )
 from pegel.protocol.messages.end_txn import EndTxnRequest, EndTxnResponse
-from pegel.protocol.messages.init_producer_id import (
-    InitProducerIdRequest,
-    InitProducerIdResponse,
-)
+from pegel.protocol.messages.init_producer_id import InitProducerIdRequest, InitProducerIdResponse
 
 # From this level on, partitions join when written to, and each transaction has its own epoch.
 JOINED_BY_WRITING = 2
@@ -308,17 +307,7 @@ class Transactions:
         )
 
     def _join(self) -> Join:
-        producer_id, epoch = self.identity
-        topics: dict[str, AddPartitionsToTxnTopic] = {}
-        for topic, partition in self._wanted:
-            entry = topics.setdefault(topic, AddPartitionsToTxnTopic(name=topic))
-            entry.partitions.append(partition)
-        request = AddPartitionsToTxnRequest(
-            v3_and_below_transactional_id=self.transactional_id,
-            v3_and_below_producer_id=producer_id,
-            v3_and_below_producer_epoch=epoch,
-            v3_and_below_topics=list(topics.values()),
-        )
+        request = join_request(self.transactional_id, *self.identity, self._wanted)
         return Join(request, tuple(self._wanted))
 
     # -- results
@@ -466,3 +455,16 @@ class Transactions:
     def _go(self, phase: Phase) -> None:
         assert phase in _LEGAL[self.phase], f"{self.phase} -> {phase}"
         self.phase = phase
+
+
+def join_request(
+    transactional_id: str, producer_id: int, epoch: int, partitions: Iterable[tuple[str, int]]
+) -> AddPartitionsToTxnRequest:
+    """The request that adds partitions to a transaction, in the versions that clients send."""
+    topics = by_topic(partitions).items()
+    return AddPartitionsToTxnRequest(
+        v3_and_below_transactional_id=transactional_id,
+        v3_and_below_producer_id=producer_id,
+        v3_and_below_producer_epoch=epoch,
+        v3_and_below_topics=[AddPartitionsToTxnTopic(name=t, partitions=p) for t, p in topics],
+    )

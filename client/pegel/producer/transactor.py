@@ -193,7 +193,6 @@ class Transactor:
                     await self._coordinator.ask(
                         step.request,
                         InitProducerIdResponse,
-                        lambda r: r.error_code,
                         timeout=self._cluster.options.request_timeout,
                         every=True,
                     )

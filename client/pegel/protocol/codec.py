@@ -17,17 +17,11 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple, TypeVar
 
 from pegel.protocol.api_keys import APIS, ApiKey
-from pegel.protocol.compiler import (
-    LENIENT_STRING_MAX,
-    MAX_TAGGED_FIELDS,
-    ReadArray,
-    stepwise_encoder,
-    struct_codec,
-)
+from pegel.protocol.compiler import MAX_TAGGED_FIELDS, ReadArray, stepwise_encoder, struct_codec
 from pegel.protocol.errors import ProtocolError, TooManyElementsError
 from pegel.protocol.messages import REQUESTS, RESPONSES
 from pegel.protocol.schema import Buffer, Message, Stored
-from pegel.protocol.wire import Writer, read_unsigned_varint
+from pegel.protocol.wire import NAME_ERRORS, Writer, read_unsigned_varint
 
 # A request is decoded and handled in one event loop iteration, which should take at most about 100
 # ms, at up to 10 µs per element. Requests that clients make for all of their partitions at once are
@@ -155,8 +149,7 @@ def read_request_header(frame: memoryview) -> RequestHeader:
         if length >= 0:
             if position + length > len(frame):
                 raise ProtocolError("client id runs past the end of the frame")
-            errors = "replace" if length <= LENIENT_STRING_MAX else "strict"
-            client_id = str(frame[position : position + length], "utf-8", errors)
+            client_id = str(frame[position : position + length], "utf-8", NAME_ERRORS)
             position += length
         elif length != -1:
             raise ProtocolError("client id has a negative length")

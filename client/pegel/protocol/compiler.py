@@ -17,12 +17,16 @@ from pegel.protocol.api_keys import NEWEST
 from pegel.protocol.non_ignorable import NON_IGNORABLE, refuse
 from pegel.protocol.schema import Field, StructType
 from pegel.protocol.source import Source
-from pegel.protocol.wire import HELPERS, Writer, cheap_elements, read_int64s, unsigned_varint
+from pegel.protocol.wire import (
+    HELPERS,
+    NAME_ERRORS,
+    Writer,
+    cheap_elements,
+    read_int64s,
+    unsigned_varint,
+)
 
 MAX_TAGGED_FIELDS = 64
-# C clients send names in any encoding. As in Kafka, a byte that is not UTF-8 becomes U+FFFD, which
-# takes three bytes. A string above this length might then not fit into a response, and is refused.
-LENIENT_STRING_MAX = (2**15 - 1) // 3
 # The types of fixed size, for the module ``struct``.
 _FORMATS = {
     "bool": "?",
@@ -327,7 +331,7 @@ class _Decoder(_Generator):
 
     def _bytes(self, kind: str, target: str, null: str) -> None:
         """Read a string, bytes or records; ``null`` is the statement for a null."""
-        text = f"str({{}}, 'utf-8', 'replace' if n <= {LENIENT_STRING_MAX} else 'strict')"
+        text = f"str({{}}, 'utf-8', {NAME_ERRORS!r})"
         value = {"string": text, "bytes": "bytes({})", "records": "{}"}[kind]
         self._length("int16" if kind == "string" else "int32")
         self._code.add(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import IntEnum
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 
 class ProtocolError(ValueError):
@@ -13,6 +13,13 @@ class ProtocolError(ValueError):
 
 class TooManyElementsError(ProtocolError):
     """A message has more array elements than its reader accepts."""
+
+
+class Result(Protocol):
+    """A response, or a part of one, that has an error code."""
+
+    @property
+    def error_code(self) -> int: ...
 
 
 class ErrorCode(IntEnum):

@@ -5,16 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice, starmap
 from struct import Struct
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Generic, TypeVar
 
+from pegel.protocol.errors import Result
 from pegel.protocol.wire import Writer
 
-
-class _Answer(Protocol):
-    error_code: int
-
-
-T = TypeVar("T", bound=_Answer)
+T = TypeVar("T", bound=Result)
 S = TypeVar("S")
 
 # Making and encoding this many rows takes a few milliseconds.

@@ -203,27 +203,18 @@ def array(
     cheap: bool = False,
 ) -> Any:
     """A list of structs, or of a primitive type, named like the functions here (``"int32"``)."""
-    if isinstance(element, str):
-        return Field(
-            element,
-            versions,
-            default=default,
-            nullable=nullable,
-            tag=tag,
-            is_array=True,
-            names=names,
-            cheap=cheap,
-        )
     return Field(
-        "struct",
+        element if isinstance(element, str) else "struct",
         versions,
         default=default,
         nullable=nullable,
         tag=tag,
-        element=element,
+        element=None if isinstance(element, str) else element,
         is_array=True,
+        names=names,
         own_reader=own_reader,
         pre_encoded=pre_encoded,
+        cheap=cheap,
     )
 
 

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import codecs
 import struct
 import sys
 import uuid
@@ -21,9 +22,23 @@ COPY_BELOW: Final = 1024
 # More ``cheap`` 64-bit numbers than this stay packed: a list of them takes five times the memory.
 LISTED_NUMBERS_MAX: Final = 10_000
 
+# C clients send names in any encoding. As in Kafka, a byte that is not UTF-8 becomes U+FFFD, which
+# takes three bytes. A string above this length might then not fit into a response, and is refused.
+LENIENT_STRING_MAX: Final = (2**15 - 1) // 3
+NAME_ERRORS: Final = "pegel.names"  # the ``errors`` of ``decode`` that does this
+
 _int32: Final = struct.Struct(">i").pack
 _write_int32: Final = struct.Struct(">i").pack_into
 _BUFFERS: Final = (bytearray, memoryview, bytes)  # a check is slow for each type that fails
+
+
+def _replace_unless_long(error: UnicodeError) -> tuple[str, int]:
+    if not isinstance(error, UnicodeDecodeError) or len(error.object) > LENIENT_STRING_MAX:
+        raise error
+    return error.object[error.start :].decode(errors="replace"), len(error.object)
+
+
+codecs.register_error(NAME_ERRORS, _replace_unless_long)
 
 
 def cheap_elements(count: int) -> int:

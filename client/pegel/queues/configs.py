@@ -7,7 +7,7 @@ import shlex
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import Endpoint
-from pegel.errors import BrokerError, broker_error
+from pegel.errors import BrokerError, check_result
 from pegel.protocol.messages.describe_configs import (
     DescribeConfigsRequest,
     DescribeConfigsResource,
@@ -42,14 +42,9 @@ async def group_config(
     else:
         response = await cluster.pool.ask(broker, request, DescribeConfigsResponse, timeout=timeout)
     for result in response.results:
-        if result.error_code:
-            raise broker_error(
-                result.error_code,
-                f"{name} of share group {group!r}",
-                result.error_message,
-                needs="describe-configs",
-                name=group,
-            )
+        check_result(
+            result, f"{name} of share group {group!r}", needs="describe-configs", name=group
+        )
     configs = (config for result in response.results for config in result.configs)
     return next((config.value for config in configs if config.name == name), None)
 

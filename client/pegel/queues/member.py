@@ -128,11 +128,7 @@ class ShareMember:
     ) -> ShareGroupHeartbeatResponse:
         try:
             return await self._coordinator.ask(
-                request,
-                ShareGroupHeartbeatResponse,
-                lambda r: r.error_code,
-                timeout=timeout,
-                again=again,
+                request, ShareGroupHeartbeatResponse, timeout=timeout, again=again
             )
         except UnsupportedVersionError:
             raise _error(self.group, ErrorCode.UNSUPPORTED_VERSION, None) from None

@@ -6,29 +6,17 @@ Every record before the start offset is done, and some of those after it may be.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import NamedTuple, Protocol
 
 from pegel.admin.group_kinds import GroupPosition
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.errors import broker_error
-from pegel.protocol.errors import ErrorCode
+from pegel.cluster.request_splitting import by_topic
+from pegel.errors import check_result
+from pegel.protocol.errors import ErrorCode, Result
 from pegel.protocol.messages import alter_share_group_offsets as alter
 from pegel.protocol.messages import delete_share_group_offsets as delete
 from pegel.protocol.messages import describe_share_group_offsets as describe
 from pegel.types import TopicPartition
-
-
-class _Answer(Protocol):
-    """A part of a response that may be an error."""
-
-    error_code: int
-    error_message: str | None
-
-
-class _Refusal(NamedTuple):
-    code: int
-    message: str | None
 
 
 async def share_positions(
@@ -51,21 +39,18 @@ async def all_share_positions(
     """
     asked = describe.DescribeShareGroupOffsetsRequestGroup(group_id=group, topics=None)
     if among is not None:
-        numbers: dict[str, list[int]] = {}
-        for name, partition in sorted(among):
-            numbers.setdefault(name, []).append(partition)
         asked.topics = [
             describe.DescribeShareGroupOffsetsRequestTopic(topic_name=name, partitions=partitions)
-            for name, partitions in numbers.items()
+            for name, partitions in by_topic(sorted(among)).items()
         ]
     response = await Coordinator(cluster, group).ask(
         describe.DescribeShareGroupOffsetsRequest(groups=[asked]),
         describe.DescribeShareGroupOffsetsResponse,
-        lambda answer: _refusal(_described(answer)).code,
+        lambda answer: _first_code(_described(answer)),
         timeout=timeout,
         every=True,
     )
-    _check(group, _refusal(_described(response)), needs="describe")
+    _check(group, _described(response), needs="describe")
     return {
         TopicPartition(topic.topic_name, one.partition_index): GroupPosition(
             one.start_offset, one.lag if one.lag >= 0 else None
@@ -77,7 +62,7 @@ async def all_share_positions(
     }
 
 
-def _described(response: describe.DescribeShareGroupOffsetsResponse) -> Iterator[_Answer]:
+def _described(response: describe.DescribeShareGroupOffsetsResponse) -> Iterator[Result]:
     for group in response.groups:
         yield group
         for topic in group.topics:
@@ -105,11 +90,11 @@ async def set_start_offsets(
     response = await Coordinator(cluster, group, needs="read").ask(
         alter.AlterShareGroupOffsetsRequest(group_id=group, topics=list(topics.values())),
         alter.AlterShareGroupOffsetsResponse,
-        lambda answer: _refusal(_altered(answer)).code,
+        lambda answer: _first_code(_altered(answer)),
         timeout=timeout,
         every=True,
     )
-    _check(group, _refusal(_altered(response)), needs="read")
+    _check(group, _altered(response), needs="read")
 
 
 async def delete_start_offsets(
@@ -124,25 +109,23 @@ async def delete_start_offsets(
     response = await Coordinator(cluster, group, needs="delete").ask(
         delete.DeleteShareGroupOffsetsRequest(group_id=group, topics=named),
         delete.DeleteShareGroupOffsetsResponse,
-        lambda answer: _refusal([answer, *answer.responses]).code,
+        lambda answer: _first_code([answer, *answer.responses]),
         timeout=timeout,
     )
-    _check(group, _refusal([response]), needs="delete")
-    _check(group, _refusal(response.responses), needs="read")
+    _check(group, [response], needs="delete")
+    _check(group, response.responses, needs="read")
 
 
-def _altered(response: alter.AlterShareGroupOffsetsResponse) -> Iterator[_Answer]:
+def _altered(response: alter.AlterShareGroupOffsetsResponse) -> Iterator[Result]:
     yield response
     for topic in response.responses:
         yield from topic.partitions
 
 
-def _refusal(answers: Iterable[_Answer]) -> _Refusal:
-    """The first error of a response."""
-    found = (_Refusal(one.error_code, one.error_message) for one in answers if one.error_code)
-    return next(found, _Refusal(0, None))
+def _first_code(results: Iterable[Result]) -> int:
+    return next((one.error_code for one in results if one.error_code), 0)
 
 
-def _check(group: str, refusal: _Refusal, *, needs: str) -> None:
-    if refusal.code:
-        raise broker_error(refusal.code, f"share group {group!r}", refusal.message, needs=needs)
+def _check(group: str, results: Iterable[Result], *, needs: str) -> None:
+    for result in results:
+        check_result(result, f"share group {group!r}", needs=needs)

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from pegel.admin.types import JobError, ShareProgress
 from pegel.cluster.cluster import Cluster
-from pegel.errors import UnsupportedVersionError, broker_error
+from pegel.errors import UnsupportedVersionError, check_result
 from pegel.protocol.messages import describe_share_partitions as progress
 from pegel.types import TopicPartition
 
@@ -43,9 +43,7 @@ async def share_progress(
             continue
         if isinstance(answer, BaseException):
             raise answer
-        if answer.error_code:
-            what = f"share group {group!r}"
-            raise broker_error(answer.error_code, what, answer.error_message, name=group)
+        check_result(answer, f"share group {group!r}", name=group)
         for topic in answer.topics:
             for one in topic.partitions:
                 found[TopicPartition(topic.topic_name, one.partition_index)] = ShareProgress(

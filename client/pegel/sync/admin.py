@@ -36,9 +36,7 @@ from pegel.admin.types import (
     UserDescription,
 )
 from pegel.cluster.list_offsets import OffsetAndTime
-from pegel.security.acl.rules import (
-    Rule,
-)
+from pegel.security.acl.rules import Rule
 from pegel.security.scram import MIN_ITERATIONS
 from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal
@@ -221,37 +219,6 @@ class Admin:
             self._inner.elect_leaders(collected(partitions), unclean=unclean, timeout=timeout)
         )
 
-    def events(
-        self,
-        *,
-        after: int = 0,
-        topic: str = "",
-        partition: int = -1,
-        limit: int = 1000,
-        max_wait: float = 0.0,
-        timeout: float | None = None,
-    ) -> EventPage:
-        """What happened to brokers and partitions after event ``after``, oldest first.
-
-        Args:
-            topic: only events of this topic, and those of brokers, which may be their causes.
-            max_wait: seconds to wait if there are no events yet.
-
-        Raises:
-            UnsupportedFeatureError: not a Pegel cluster.
-            BrokerError: the active controller does not respond.
-        """
-        return self._portal.call(
-            self._inner.events(
-                after=after,
-                topic=topic,
-                partition=partition,
-                limit=limit,
-                max_wait=max_wait,
-                timeout=timeout,
-            )
-        )
-
     def levels(self, broker: int, *, timeout: float | None = None) -> list[PartitionLevel]:
         """Log end offsets and high watermarks of the partitions that a broker leads.
 
@@ -275,28 +242,6 @@ class Admin:
             PegelError: the broker does not respond.
         """
         return self._portal.call(self._inner.writable_partitions(broker, timeout=timeout))
-
-    def check_replica(
-        self,
-        topic: str,
-        partition: int,
-        broker: int,
-        *,
-        progress: Callable[[float], None] | None = None,
-        timeout: float | None = None,
-    ) -> ReplicaCheck:
-        """Have a broker read its replica of a partition now. The broker repairs what it finds.
-
-        ``timeout`` limits each request, not the check, which takes as long as the disk needs.
-        ``progress`` gets the share of the replica that has been read.
-
-        Raises:
-            UnsupportedFeatureError: not a Pegel broker, or one that is too old.
-            PegelError: the broker does not respond, or has no such replica.
-        """
-        return self._portal.call(
-            self._inner.check_replica(topic, partition, broker, progress=progress, timeout=timeout)
-        )
 
     def describe_nodes(self, *, timeout: float | None = None) -> list[NodeDescription]:
         """Versions, broken links and clock differences of all live nodes, as each reports them.
@@ -329,6 +274,37 @@ class Admin:
         """
         return self._portal.call(
             self._inner.topic_settings(key, collected(topics), timeout=timeout)
+        )
+
+    def events(
+        self,
+        *,
+        after: int = 0,
+        topic: str = "",
+        partition: int = -1,
+        limit: int = 1000,
+        max_wait: float = 0.0,
+        timeout: float | None = None,
+    ) -> EventPage:
+        """What happened to brokers and partitions after event ``after``, oldest first.
+
+        Args:
+            topic: only events of this topic, and those of brokers, which may be their causes.
+            max_wait: seconds to wait if there are no events yet.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel cluster.
+            BrokerError: the active controller does not respond.
+        """
+        return self._portal.call(
+            self._inner.events(
+                after=after,
+                topic=topic,
+                partition=partition,
+                limit=limit,
+                max_wait=max_wait,
+                timeout=timeout,
+            )
         )
 
     def eligible_leader_replicas(
@@ -633,6 +609,28 @@ class Admin:
             TopicNotFoundError, BrokerError: for the first partition that failed.
         """
         return self._portal.call(self._inner.delete_records(collected(before), timeout=timeout))
+
+    def check_replica(
+        self,
+        topic: str,
+        partition: int,
+        broker: int,
+        *,
+        progress: Callable[[float], None] | None = None,
+        timeout: float | None = None,
+    ) -> ReplicaCheck:
+        """Have a broker read its replica of a partition now. The broker repairs what it finds.
+
+        ``timeout`` limits each request, not the check, which takes as long as the disk needs.
+        ``progress`` gets the share of the replica that has been read.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel broker, or one that is too old.
+            PegelError: the broker does not respond, or has no such replica.
+        """
+        return self._portal.call(
+            self._inner.check_replica(topic, partition, broker, progress=progress, timeout=timeout)
+        )
 
     def allow(
         self,

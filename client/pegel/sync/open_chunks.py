@@ -6,9 +6,9 @@ import threading
 from collections.abc import Callable
 from typing import Any
 
-from pegel.producer.checks import as_headers
+from pegel.producer.checks import as_fields
 from pegel.producer.record_chunk import RecordChunk
-from pegel.producer.reservations import encoded, plain_size
+from pegel.producer.reservations import plain_size
 from pegel.protocol.record_batch.fields import IS_COMPILED
 from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller
@@ -42,7 +42,7 @@ class OpenChunks:
         """Add a record to its chunk; returns its ``Pending``, or ``None`` if that takes more."""
         size = plain_size(value, key, headers)
         if size < 0:
-            value, key, headers = encoded(value), encoded(key), as_headers(headers)
+            value, key, headers = as_fields(value, key, headers)
             size = plain_size(value, key, headers)
         if size < 0 or not (partition is None or type(partition) is int):
             return None

@@ -18,18 +18,13 @@ from functools import partial
 from typing import Any, TypeVar, cast
 
 from pegel.arguments.checks import as_timeout
-from pegel.arguments.integers import as_int
 from pegel.cluster.cancelled_tasks import on_cancelled
 from pegel.errors import BufferFullError, ClosedError, PegelError, RequestTimeoutError
+from pegel.producer.appender import SerializedRecord
 from pegel.producer.batch import OnDelivery
-from pegel.producer.checks import (
-    as_bytes,
-    as_headers,
-    check_timestamp,
-    lacks_partition,
-    record_size,
-)
+from pegel.producer.checks import lacks_partition
 from pegel.producer.intercepted import InterceptedProducer
+from pegel.producer.interceptors import given_record
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
 from pegel.runtime.clock import RealClock
@@ -38,7 +33,7 @@ from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller, Pending, Portal
 from pegel.sync.reentry import held_check, reentry_error
 from pegel.text.plurals import span
-from pegel.types import GivenHeaders, ProducerRecord, RecordMetadata, check_partition_number
+from pegel.types import GivenHeaders, RecordMetadata, check_partition_number
 
 T = TypeVar("T")
 
@@ -57,7 +52,7 @@ _send_buffers: weakref.WeakSet[SendBuffer] = weakref.WeakSet()
 def _after_fork() -> None:
     """In the child, nobody takes what is added to a chunk, and a lock may be held for ever."""
     for buffer in list(_send_buffers):
-        buffer.forget()
+        buffer._renew_lock()  # The next call finds no open chunk, and raises an error.
 
 
 os.register_at_fork(after_in_child=_after_fork)
@@ -92,7 +87,7 @@ class SendBuffer(Caller):
         self._now = self._clock.monotonic
         self._chunks: deque[RecordChunk] = deque()  # not taken yet, the oldest first
         # The user's own function: its errors belong to the call, not to all records of a chunk.
-        self._chooses = producer._has_own_partitioner
+        self._chooses = producer._chooses
         self._serializers = producer.serializers
         self._converts = producer.serializers.are_needed
         self._renew_lock()
@@ -105,10 +100,6 @@ class SendBuffer(Caller):
             lambda: sum(map(len, list(chunks))), partial(_finish, weakref.ref(self))
         )
         producer._output.wait_for_arriving = partial(_until_taken, chunks)
-
-    def forget(self) -> None:
-        """After a fork: the next call finds no open chunk, and raises an error."""
-        self._renew_lock()
 
     def _renew_lock(self) -> None:
         """The lock is held for moments only, and protects everything that changes.
@@ -206,72 +197,45 @@ class SendBuffer(Caller):
             pending = self._open.put(topic, value, key, partition, headers, on_delivery)
             if pending is not None:
                 return cast("Pending[RecordMetadata]", pending)
-        return self._hand(
-            topic,
-            value,
-            key,
-            partition,
-            headers=headers,
-            timestamp=timestamp,
-            on_delivery=on_delivery,
-        )
-
-    def _hand(
-        self,
-        topic: str,
-        value: Any,
-        key: Any,
-        partition: int | None,
-        headers: GivenHeaders,
-        timestamp: int | datetime | None,
-        on_delivery: OnDelivery | None,
-    ) -> Pending[RecordMetadata]:
-        """Add any record to the open chunk, or to a new one."""
         if self._is_held():
             raise reentry_error()
-        if partition is not None:
-            partition = as_int(partition)
-        if timestamp is not None:
-            timestamp = check_timestamp(timestamp)
-        value, key, headers = as_bytes("value", value), as_bytes("key", key), as_headers(headers)
-        size = record_size(value, key, headers)
-        if partition is not None:
-            check_partition_number(partition)
-        if self._chooses and key is not None and partition is None:
-            partition = self._producer._choose_now(topic, key)
+        record = SerializedRecord(topic, value, key, partition, headers, timestamp)
+        return self._hand(record, on_delivery)
+
+    def _hand(
+        self, record: SerializedRecord, on_delivery: OnDelivery | None
+    ) -> Pending[RecordMetadata]:
+        """Add any record to the open chunk, or to a new one."""
+        topic = record.topic
+        if record.partition is not None:
+            check_partition_number(record.partition)
+        self._choose(record)
         with self._lock:
             chunk = self._open.find(topic)
-            if chunk is not None and lacks_partition(chunk.partition_count or 0, partition):
+            if chunk is not None and lacks_partition(chunk.partition_count or 0, record.partition):
                 chunk = None
             if chunk is not None and self._open.room > 0:
-                index = chunk.add(
-                    value,
-                    key,
-                    partition,
-                    headers,
-                    timestamp=timestamp,
-                    on_delivery=on_delivery,
-                    size=size,
-                )
-                self._open.room -= size
+                index = chunk.add_record(record, on_delivery)
+                self._open.room -= record.size
                 return pending_record(self._portal, chunk, index)
         self._portal.check(waits=False)
         self._portal.locks.refuse_reentry()
         count = self._producer._partitions_now(topic)
-        if count is None or lacks_partition(count, partition):
+        if count is None or lacks_partition(count, record.partition):
             count = None
-            if (
-                not self._portal.is_here
-            ):  # a callback cannot wait, so ``_put_chunk`` does the look-up
-                count = self.call(self._producer._look_up(topic, partition))
-                if self._chooses and key is not None and partition is None:
-                    partition = self._producer._choose_now(topic, key)
+            # A callback cannot wait, so ``_put_chunk`` does the look-up.
+            if not self._portal.is_here:
+                count = self.call(self._producer._look_up(topic, record.partition))
+                self._choose(record)
         chunk = RecordChunk(topic, count, self._clock.wall_ms())
-        chunk.add(
-            value, key, partition, headers, timestamp=timestamp, on_delivery=on_delivery, size=size
-        )
-        self._begin(chunk, size)
+        chunk.add_record(record, on_delivery)
+        self._begin(chunk, record.size)
         return pending_record(self._portal, chunk, 0)
+
+    def _choose(self, record: SerializedRecord) -> None:
+        """Let the user's function choose the partition, if the topic is known."""
+        if self._chooses and record.key is not None and record.partition is None:
+            record.partition = self._producer._choose_now(record.topic, record.key)
 
     def _begin(self, chunk: RecordChunk, size: int) -> None:
         """Add a new chunk, once there is room for it. Raises BufferFullError."""
@@ -393,26 +357,9 @@ class InterceptedSendBuffer(SendBuffer):
         timestamp: int | datetime | None,
         on_delivery: OnDelivery | None,
     ) -> Pending[RecordMetadata]:
-        sent = self._interceptors.on_send(
-            ProducerRecord(
-                topic, value, key, as_int(partition), as_headers(headers), as_int(timestamp)
-            ),
-            on_delivery,
-        )
-        record = sent.record
-        try:
-            return super().send_soon(
-                topic,
-                record.value,
-                record.key,
-                record.partition,
-                headers=record.headers,
-                timestamp=record.timestamp,
-                on_delivery=sent,
-            )
-        except BaseException as error:
-            sent.refused(error)
-            raise
+        given = given_record(topic, value, key, partition, headers, timestamp)
+        with self._interceptors.on_send(given, on_delivery) as sent:
+            return super().send_soon(topic, **sent.arguments(), on_delivery=sent)
 
 
 def send_buffer(portal: Portal, producer: Producer[Any, Any]) -> SendBuffer:

@@ -139,12 +139,7 @@ class Member:
             subscribed_topic_names=[MAIN],
             topic_partitions=[TopicPartitions(topic_id=t, partitions=p) for t, p in listed.items()],
         )
-        return await self.coordinator.ask(
-            request,
-            ConsumerGroupHeartbeatResponse,
-            lambda answer: answer.error_code,
-            timeout=within,
-        )
+        return await self.coordinator.ask(request, ConsumerGroupHeartbeatResponse, timeout=within)
 
     async def end(self, *, leaves: bool) -> None:
         self.read(set())

@@ -94,9 +94,7 @@ class _Member:
             subscribed_topic_names=[topic],
             topic_partitions=owned,
         )
-        response = await self._coordinator.ask(
-            request, ConsumerGroupHeartbeatResponse, lambda answer: answer.error_code, timeout=2.0
-        )
+        response = await self._coordinator.ask(request, ConsumerGroupHeartbeatResponse, timeout=2.0)
         if not response.error_code and response.assignment is not None:
             self._epoch = response.member_epoch
             self._owned = [

@@ -17,20 +17,11 @@ from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.create_acls import AclCreation, CreateAclsRequest, CreateAclsResponse
-from pegel.protocol.messages.delete_acls import (
-    DeleteAclsFilter,
-)
+from pegel.protocol.messages.delete_acls import DeleteAclsFilter
 from pegel.protocol.messages.produce import PartitionProduceData, TopicProduceData
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.schema import Message, Struct
-from pegel.security.acl.rules import (
-    CLUSTER_NAME,
-    Operation,
-    Pattern,
-    Permission,
-    Resource,
-    Right,
-)
+from pegel.security.acl.rules import CLUSTER_NAME, Operation, Pattern, Permission, Resource, Right
 from pegel_broker.handlers.authorization.document import document
 from pegel_broker.handlers.authorization.needs import (
     ALTERNATIVELY,
@@ -287,7 +278,7 @@ ROWS: Mapping[ApiKey, Row] = {
     ),
     ApiKey.READ_SHARE_GROUP_STATE_SUMMARY: cluster(
         O.CLUSTER_ACTION, group_id="s",
-        topics=share_state("read_share_group_state_summary", "ReadStateSummaryData"),
+        topics=share_state("read_share_group_state", "ReadStateData"),
     ),
     ApiKey.DESCRIBE_CLIENT_QUOTAS: cluster(O.DESCRIBE_CONFIGS),
     ApiKey.ALTER_CLIENT_QUOTAS: cluster(

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from pegel.client import AsyncClient
 from pegel.errors import BrokerError, UnsupportedVersionError, broker_error
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.describe_credentials import StoredCredential
 from pegel.protocol.messages.restore_credentials import (
     RestoreCredentialsRequest,
     RestoreCredentialsResponse,
-    RestoredCredential,
 )
 from pegel.security.acl.rules import Operation, Pattern, Permission, Resource, Rule
 from pegel.security.scram import Mechanism
@@ -91,8 +91,8 @@ async def restore_users(
     return without
 
 
-def _credential(one: CredentialBackup) -> RestoredCredential:
-    return RestoredCredential(
+def _credential(one: CredentialBackup) -> StoredCredential:
+    return StoredCredential(
         user=one.user,
         mechanism=Mechanism.of(one.mechanism),
         iterations=one.iterations,

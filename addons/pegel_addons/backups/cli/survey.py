@@ -93,9 +93,7 @@ async def _defaults(client: AsyncClient, name: str, timeout: float) -> dict[str,
         timeout_ms=int(timeout * 1000),
         validate_only=True,
     )
-    response = await client.admin._ask_controller(
-        request, CreateTopicsResponse, lambda r: [t.error_code for t in r.topics], timeout=timeout
-    )
+    response = await client.admin._ask_controller(request, CreateTopicsResponse, timeout=timeout)
     configs = (config for topic in response.topics for config in topic.configs or ())
     return {config.name: config.value for config in configs if config.value is not None}
 
@@ -110,7 +108,6 @@ async def _may_alter(client: AsyncClient, name: str, timeout: float) -> bool:
     response = await client.admin._ask_controller(
         IncrementalAlterConfigsRequest(resources=[topic], validate_only=True),
         IncrementalAlterConfigsResponse,
-        lambda r: [result.error_code for result in r.responses],
         timeout=timeout,
     )
     for result in response.responses:

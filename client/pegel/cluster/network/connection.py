@@ -8,12 +8,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import NamedTuple, TypeVar
 
-from pegel.cluster.network.other_services import (
-    CONTROLLER_APIS,
-    HTTP,
-    IS_CONTROLLER,
-    IS_HTTP,
-)
+from pegel.cluster.network.other_services import CONTROLLER_APIS, HTTP, IS_CONTROLLER, IS_HTTP
 from pegel.errors import (
     ConnectionFailedError,
     EncryptionError,
@@ -26,7 +21,7 @@ from pegel.errors import (
 from pegel.protocol.api_keys import APIS, ApiKey
 from pegel.protocol.codec import decode_response, encode_request, read_correlation_id
 from pegel.protocol.errors import ErrorCode, ProtocolError
-from pegel.protocol.framing import DEFAULT_MAX_FRAME_BYTES, FrameProtocol
+from pegel.protocol.framing import FrameProtocol
 from pegel.protocol.messages import RESPONSES
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.non_ignorable import UnsupportedFieldError
@@ -119,8 +114,8 @@ def _common_versions(offered: tuple[tuple[int, int, int], ...]) -> Mapping[int, 
 class _Wire(FrameProtocol):
     """The protocol object behind a ``Connection``."""
 
-    def __init__(self, connection: Connection, max_frame_bytes: int) -> None:
-        super().__init__(max_frame_bytes)
+    def __init__(self, connection: Connection) -> None:
+        super().__init__()
         self._connection = connection
         self._oversized: int | None = None
 
@@ -159,7 +154,7 @@ class _Wire(FrameProtocol):
 class Connection:
     """An open connection; create one with ``Connection.open``. Not thread-safe."""
 
-    def __init__(self, host: str, port: int, client_id: str | None, max_frame_bytes: int) -> None:
+    def __init__(self, host: str, port: int, client_id: str | None) -> None:
         self.host, self.port = host, port
         self.address = write_address(host, port)
         self.client_id = client_id
@@ -190,7 +185,7 @@ class Connection:
         self.features_epoch = -1
         # What the broker supports: API key, lowest and highest version.
         self._offered: tuple[tuple[int, int, int], ...] = ()
-        self._wire = _Wire(self, max_frame_bytes)
+        self._wire = _Wire(self)
         self._pending: dict[int, _Pending] = {}
         self.next_correlation_id = 1
         self.written_bytes = 0  # of all requests so far
@@ -205,8 +200,6 @@ class Connection:
         *,
         client_id: str = CLIENT_NAME,
         timeout: float = DEFAULT_TIMEOUT,
-        negotiate: bool = True,
-        max_frame_bytes: int = DEFAULT_MAX_FRAME_BYTES,
         credentials: Credentials | None = None,
         greeting: int = NEWEST_GREETING,
         on_greeted: Callable[[], None] = lambda: None,
@@ -214,7 +207,6 @@ class Connection:
     ) -> Connection:
         """Connect, negotiate versions and authenticate, within ``timeout`` seconds.
 
-        ``negotiate=False`` assumes that the peer runs this release (as a replica fetcher's does).
         If a peer closes the connection because it does not know our version of ApiVersions, as
         Azure Event Hubs does, a second attempt uses the oldest version.
 
@@ -233,29 +225,24 @@ class Connection:
             AuthenticationError: the broker rejects the credentials.
             EncryptionError: the TLS handshake failed, or the broker requires TLS.
         """
-        connection = cls(host, port, client_id, max_frame_bytes)
+        connection = cls(host, port, client_id)
         try:
             async with time_limit(timeout):
                 await network.connect(lambda: connection._wire, host, port)
-                if negotiate:
+                try:
+                    await connection._negotiate(greeting, expected)
+                except ConnectionFailedError as error:
+                    if expected or not greeting or not connection.hung_up:
+                        raise
+                    connection = cls(host, port, client_id)
+                    await network.connect(lambda: connection._wire, host, port)
                     try:
-                        await connection._negotiate(greeting, expected)
-                    except ConnectionFailedError as error:
-                        if expected or not greeting or not connection.hung_up:
-                            raise
-                        connection = cls(host, port, client_id, max_frame_bytes)
-                        await network.connect(lambda: connection._wire, host, port)
-                        try:
-                            await connection._negotiate(0)
-                        except ConnectionFailedError:
-                            if connection.hung_up and await speaks_tls(network, host, port):
-                                raise HandshakeError(Cause.ENCRYPTED) from None
-                            raise error from None
-                    connection._refuse_controller()
-                else:
-                    connection.versions = {
-                        i.key: (i.current_from, i.client_version) for i in APIS.values()
-                    }
+                        await connection._negotiate(0)
+                    except ConnectionFailedError:
+                        if connection.hung_up and await speaks_tls(network, host, port):
+                            raise HandshakeError(Cause.ENCRYPTED) from None
+                        raise error from None
+                connection._refuse_controller()
                 on_greeted()
                 if credentials is not None:
                     from pegel.cluster.network.sasl import authenticate

@@ -11,10 +11,10 @@ from pegel.arguments.integers import with_ints
 from pegel.cluster.cancelled_tasks import on_cancelled
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.metadata import Metadata
-from pegel.cluster.request_splitting import in_portions
+from pegel.cluster.request_splitting import by_topic, in_portions
 from pegel.consumer.commits.topic_ids import TopicIds, add_ids, add_names
 from pegel.consumer.members.classic_heartbeats import Identity
-from pegel.errors import CommitFailedError, PegelError, broker_error, to_error_code
+from pegel.errors import CommitFailedError, PegelError, broker_error, check_result, to_error_code
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_commit import (
     OffsetCommitRequest,
@@ -75,11 +75,8 @@ async def fetch_offsets(
     found: dict[TopicPartition, CommittedOffset] = {}
     ends = asyncio.get_running_loop().time() + timeout
     for portion in in_portions(partitions):
-        wanted: dict[str, list[int]] = {}
-        for topic, partition in portion:
-            wanted.setdefault(topic, []).append(partition)
         left = ends - asyncio.get_running_loop().time()
-        found |= await _fetch(coordinator, wanted, left, require_stable)
+        found |= await _fetch(coordinator, by_topic(portion), left, require_stable)
     return found
 
 
@@ -104,9 +101,8 @@ async def _fetch(
     for answer in response.groups[0].topics if response.groups else response.topics:
         for p in answer.partitions:
             tp = TopicPartition(answer.name, p.partition_index)
-            if p.error_code:
-                what = f"offset of {tp} in {coordinator.name!r}"
-                raise broker_error(p.error_code, what, needs=coordinator.needs, name=tp.topic)
+            what = f"offset of {tp} in {coordinator.name!r}"
+            check_result(p, what, needs=coordinator.needs, name=tp.topic)
             if p.committed_offset >= 0:
                 found[tp] = CommittedOffset(
                     p.committed_offset, p.committed_leader_epoch, p.metadata or ""

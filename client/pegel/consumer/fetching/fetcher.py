@@ -447,10 +447,14 @@ class Fetcher:
                     state.high_watermark = data.high_watermark
                     state.last_stable_offset = data.last_stable_offset
                     state.log_start_offset = data.log_start_offset
-                if node.generations[tp] == state.fetch_generation:
+                if node.generations[tp] != state.fetch_generation:
+                    continue
+                if data.error_code:
                     known = self._view.partition(*tp)
                     leads = known is not None and known.leader == node.endpoint.node_id
-                    self._on_partition(state, data, endpoints, now, is_from_leader=leads)
+                    self._on_error(state, data, endpoints, now, is_from_leader=leads)
+                else:
+                    self._on_partition(state, data, now)
         self.wake()
 
     def _on_failed(self, node: _Node, error: PegelError) -> None:
@@ -465,18 +469,7 @@ class Fetcher:
         self._cluster.metadata.request_refresh()
         self.wake()
 
-    def _on_partition(
-        self,
-        state: PartitionState,
-        data: PartitionData,
-        endpoints: list[Endpoint],
-        now: float,
-        *,
-        is_from_leader: bool,
-    ) -> None:
-        if data.error_code:
-            self._on_error(state, data, endpoints, now, is_from_leader=is_from_leader)
-            return
+    def _on_partition(self, state: PartitionState, data: PartitionData, now: float) -> None:
         if data.diverging_epoch.end_offset >= 0:
             self.positions.on_truncated(state, data.diverging_epoch.end_offset)
             return
@@ -531,9 +524,10 @@ class Fetcher:
             self.stop(state, broker_error(data.error_code, str(tp), needs="read", name=tp.topic))
             return
         hint = data.current_leader
-        if self._cluster.metadata.apply_leader(
+        if self._view.apply_leader(
             tp.topic, tp.partition, hint.leader_id, hint.leader_epoch, endpoints
         ):
+            self._cluster.metadata.notify()
             return
         state.on_trouble(now, self._cluster.retry_pause(state.attempts))
         self._cluster.metadata.request_refresh()

@@ -134,10 +134,7 @@ class ClassicHeartbeats:
             )
             try:
                 response = await coordinator.ask(
-                    request,
-                    HeartbeatResponse,
-                    lambda answer: answer.error_code,
-                    timeout=self.session_timeout,
+                    request, HeartbeatResponse, timeout=self.session_timeout
                 )
             except PegelError:
                 continue  # the next response will tell whether the session has expired
@@ -153,9 +150,7 @@ class ClassicHeartbeats:
         if who.instance_id is None:
             request = leave_request(who.group, who.member_id, None, self.reader.reason)
             with suppress(PegelError):  # otherwise the session expires
-                await coordinator.ask(
-                    request, LeaveGroupResponse, lambda r: r.error_code, timeout=self.interval
-                )
+                await coordinator.ask(request, LeaveGroupResponse, timeout=self.interval)
         self._tell(who.generation, None)
 
 

@@ -106,7 +106,7 @@ class ClassicMember:
                     await self._watch.begin()
                     return  # the request names the topics
                 joined = await self._joining.ask(
-                    request, JoinGroupResponse, _error_of, timeout=timeout, wait=wait
+                    request, JoinGroupResponse, timeout=timeout, wait=wait
                 )
                 is_refused = joined.error_code == ErrorCode.INCONSISTENT_GROUP_PROTOCOL
                 core.on_join(joined, is_share_group=is_refused and await self._is_share_group())
@@ -114,7 +114,7 @@ class ClassicMember:
                 await self._balance(topics, timeout)
             case Sync(request=request):
                 synced = await self._joining.ask(
-                    request, SyncGroupResponse, _error_of, timeout=timeout, wait=wait
+                    request, SyncGroupResponse, timeout=timeout, wait=wait
                 )
                 core.on_sync(synced)
 
@@ -152,9 +152,7 @@ class ClassicMember:
             request = leave_request(
                 options.group, self.core.member_id, None, "the consumer was closed"
             )
-            await self._context.coordinator.ask(
-                request, LeaveGroupResponse, lambda r: r.error_code, timeout=timeout
-            )
+            await self._context.coordinator.ask(request, LeaveGroupResponse, timeout=timeout)
 
     def end(self) -> None:
         self.fall_silent()
@@ -194,10 +192,6 @@ class ClassicMember:
     def _look_for_missing(self) -> None:
         if not self._balanced.keys() <= self._cluster.metadata.view.topics.keys():
             self._cluster.metadata.refresh_within(_LOOK_AGAIN)
-
-
-def _error_of(response: JoinGroupResponse | SyncGroupResponse) -> int:
-    return response.error_code
 
 
 def _error_of_described(response: ShareGroupDescribeResponse) -> int:

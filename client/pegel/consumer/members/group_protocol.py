@@ -11,6 +11,7 @@ import struct
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
+from pegel.cluster.request_splitting import by_topic
 from pegel.types import TopicPartition
 
 PROTOCOL_TYPE = "consumer"
@@ -99,9 +100,7 @@ def decode_assignment(data: bytes) -> tuple[TopicPartition, ...]:
 
 def encode_partitions(partitions: Iterable[TopicPartition]) -> bytes:
     """Topics with their partitions, both sorted."""
-    topics: dict[str, list[int]] = {}
-    for topic, partition in sorted(partitions):
-        topics.setdefault(topic, []).append(partition)
+    topics = by_topic(sorted(partitions))
     out = [_INT32.pack(len(topics))]
     for topic, indexes in topics.items():
         out.append(_string(topic))

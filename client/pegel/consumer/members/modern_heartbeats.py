@@ -221,7 +221,6 @@ class ModernHeartbeats:
             answer = await coordinator.ask(
                 request,
                 ConsumerGroupHeartbeatResponse,
-                lambda a: a.error_code,
                 timeout=self._timeout,
                 every=True,
                 again=again,
@@ -255,10 +254,7 @@ class ModernHeartbeats:
         self.epoch = None
         try:
             await coordinator.ask(
-                self._talk.leave(),
-                ConsumerGroupHeartbeatResponse,
-                lambda a: a.error_code,
-                timeout=_LEAVE_TIMEOUT,
+                self._talk.leave(), ConsumerGroupHeartbeatResponse, timeout=_LEAVE_TIMEOUT
             )
         except PegelError:
             return False

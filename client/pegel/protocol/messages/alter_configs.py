@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from pegel.protocol.schema import Message, Struct, array, boolean, int8, int16, int32, string
+from pegel.protocol.messages.incremental_alter_configs import AlterConfigsResourceResponse
+from pegel.protocol.schema import Message, Struct, array, boolean, int8, int32, string
 
 
 class AlterableConfig(Struct):
@@ -19,13 +20,6 @@ class AlterConfigsResource(Struct):
 class AlterConfigsRequest(Message):
     resources: list[AlterConfigsResource] = array(AlterConfigsResource, "0+")
     validate_only: bool = boolean("0+")
-
-
-class AlterConfigsResourceResponse(Struct):
-    error_code: int = int16("0+")
-    error_message: str | None = string("0+", nullable="0+")
-    resource_type: int = int8("0+")
-    resource_name: str = string("0+", names="resource")
 
 
 class AlterConfigsResponse(Message):

@@ -8,7 +8,7 @@ from __future__ import annotations
 from pegel.protocol.schema import Message, Struct, array, bytes_, int16, int32, int64, string
 
 
-class CreatableRenewers(Struct):
+class Principal(Struct):
     principal_type: str = string("0+")
     principal_name: str = string("0+")
 
@@ -16,7 +16,7 @@ class CreatableRenewers(Struct):
 class CreateDelegationTokenRequest(Message):
     owner_principal_type: str | None = string("3+", nullable="3+")
     owner_principal_name: str | None = string("3+", nullable="3+")
-    renewers: list[CreatableRenewers] = array(CreatableRenewers, "0+")
+    renewers: list[Principal] = array(Principal, "0+")
     max_lifetime_ms: int = int64("0+")
 
 

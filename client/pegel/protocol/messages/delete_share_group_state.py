@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import uuid
 
-from pegel.protocol.schema import Message, Struct, array, int16, int32, string, uuid_
+from pegel.protocol.messages.write_share_group_state import WriteStateResult
+from pegel.protocol.schema import Message, Struct, array, int32, string, uuid_
 
 
 class PartitionData(Struct):
@@ -24,16 +25,5 @@ class DeleteShareGroupStateRequest(Message):
     topics: list[DeleteStateData] = array(DeleteStateData, "0+")
 
 
-class PartitionResult(Struct):
-    partition: int = int32("0+")
-    error_code: int = int16("0+")
-    error_message: str | None = string("0+", None, nullable="0+")
-
-
-class DeleteStateResult(Struct):
-    topic_id: uuid.UUID = uuid_("0+")
-    partitions: list[PartitionResult] = array(PartitionResult, "0+")
-
-
 class DeleteShareGroupStateResponse(Message):
-    results: list[DeleteStateResult] = array(DeleteStateResult, "0+")
+    results: list[WriteStateResult] = array(WriteStateResult, "0+")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pegel.protocol.messages.alter_client_quotas import EntityData
 from pegel.protocol.schema import (
     Message,
     Struct,
@@ -24,11 +25,6 @@ class ComponentData(Struct):
 class DescribeClientQuotasRequest(Message):
     components: list[ComponentData] = array(ComponentData, "0+")
     strict: bool = boolean("0+")
-
-
-class EntityData(Struct):
-    entity_type: str = string("0+")
-    entity_name: str | None = string("0+", nullable="0+")
 
 
 class ValueData(Struct):

@@ -5,23 +5,12 @@ Version 2 is flexible, version 3 tells who asked for a token (KIP-373).
 
 from __future__ import annotations
 
+from pegel.protocol.messages.create_delegation_token import Principal
 from pegel.protocol.schema import Message, Struct, array, bytes_, int16, int32, int64, string
 
 
-class DescribeDelegationTokenOwner(Struct):
-    principal_type: str = string("0+")
-    principal_name: str = string("0+")
-
-
 class DescribeDelegationTokenRequest(Message):
-    owners: list[DescribeDelegationTokenOwner] | None = array(
-        DescribeDelegationTokenOwner, "0+", nullable="0+"
-    )
-
-
-class DescribedDelegationTokenRenewer(Struct):
-    principal_type: str = string("0+")
-    principal_name: str = string("0+")
+    owners: list[Principal] | None = array(Principal, "0+", nullable="0+")
 
 
 class DescribedDelegationToken(Struct):
@@ -34,7 +23,7 @@ class DescribedDelegationToken(Struct):
     max_timestamp: int = int64("0+")
     token_id: str = string("0+")
     hmac: bytes = bytes_("0+")
-    renewers: list[DescribedDelegationTokenRenewer] = array(DescribedDelegationTokenRenewer, "0+")
+    renewers: list[Principal] = array(Principal, "0+")
 
 
 class DescribeDelegationTokenResponse(Message):

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import uuid
 
-from pegel.protocol.schema import Message, Struct, array, int16, int32, int64, string, uuid_
+from pegel.protocol.messages.write_share_group_state import WriteStateResult
+from pegel.protocol.schema import Message, Struct, array, int32, int64, string, uuid_
 
 
 class PartitionData(Struct):
@@ -26,16 +27,5 @@ class InitializeShareGroupStateRequest(Message):
     topics: list[InitializeStateData] = array(InitializeStateData, "0+")
 
 
-class PartitionResult(Struct):
-    partition: int = int32("0+")
-    error_code: int = int16("0+")
-    error_message: str | None = string("0+", None, nullable="0+")
-
-
-class InitializeStateResult(Struct):
-    topic_id: uuid.UUID = uuid_("0+")
-    partitions: list[PartitionResult] = array(PartitionResult, "0+")
-
-
 class InitializeShareGroupStateResponse(Message):
-    results: list[InitializeStateResult] = array(InitializeStateResult, "0+")
+    results: list[WriteStateResult] = array(WriteStateResult, "0+")

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import uuid
 
-from pegel.protocol.schema import Message, Struct, array, int8, int16, int32, int64, string, uuid_
+from pegel.protocol.messages.write_share_group_state import StateBatch
+from pegel.protocol.schema import Message, Struct, array, int16, int32, int64, string, uuid_
 
 
 class PartitionData(Struct):
@@ -23,13 +24,6 @@ class ReadStateData(Struct):
 class ReadShareGroupStateRequest(Message):
     group_id: str = string("0+", names="group")
     topics: list[ReadStateData] = array(ReadStateData, "0+")
-
-
-class StateBatch(Struct):
-    first_offset: int = int64("0+")
-    last_offset: int = int64("0+")
-    delivery_state: int = int8("0+")
-    delivery_count: int = int16("0+")
 
 
 class PartitionResult(Struct):

@@ -8,22 +8,13 @@ from __future__ import annotations
 
 import uuid
 
+from pegel.protocol.messages.read_share_group_state import ReadStateData
 from pegel.protocol.schema import Message, Struct, array, int16, int32, int64, string, uuid_
-
-
-class PartitionData(Struct):
-    partition: int = int32("0+")
-    leader_epoch: int = int32("0+")
-
-
-class ReadStateSummaryData(Struct):
-    topic_id: uuid.UUID = uuid_("0+")
-    partitions: list[PartitionData] = array(PartitionData, "0+")
 
 
 class ReadShareGroupStateSummaryRequest(Message):
     group_id: str = string("0+", names="group")
-    topics: list[ReadStateSummaryData] = array(ReadStateSummaryData, "0+")
+    topics: list[ReadStateData] = array(ReadStateData, "0+")
 
 
 class PartitionResult(Struct):

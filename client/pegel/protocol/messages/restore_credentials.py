@@ -5,22 +5,12 @@ Kafka's AlterUserScramCredentials needs the salted password, which brokers do no
 
 from __future__ import annotations
 
-from pegel.protocol.schema import Message, Struct, array, bytes_, int8, int16, int32, string
-
-
-class RestoredCredential(Struct):
-    """As ``describe_credentials.StoredCredential``."""
-
-    user: str = string("0+", names="user")
-    mechanism: int = int8("0+")
-    iterations: int = int32("0+")
-    salt: bytes = bytes_("0+", secret=True)
-    stored_key: bytes = bytes_("0+", secret=True)
-    server_key: bytes = bytes_("0+", secret=True)
+from pegel.protocol.messages.describe_credentials import StoredCredential
+from pegel.protocol.schema import Message, Struct, array, int16, int32, string
 
 
 class RestoreCredentialsRequest(Message):
-    credentials: list[RestoredCredential] = array(RestoredCredential, "0+")
+    credentials: list[StoredCredential] = array(StoredCredential, "0+")
 
 
 class RestoredUser(Struct):

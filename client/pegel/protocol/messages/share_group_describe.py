@@ -2,34 +2,13 @@
 
 from __future__ import annotations
 
-import uuid
-
-from pegel.protocol.schema import (
-    Message,
-    Struct,
-    array,
-    boolean,
-    int16,
-    int32,
-    nested,
-    string,
-    uuid_,
-)
+from pegel.protocol.messages.consumer_group_describe import Assignment
+from pegel.protocol.schema import Message, Struct, array, boolean, int16, int32, nested, string
 
 
 class ShareGroupDescribeRequest(Message):
     group_ids: list[str] = array("string", "0+", names="group")
     include_authorized_operations: bool = boolean("0+")
-
-
-class TopicPartitions(Struct):
-    topic_id: uuid.UUID = uuid_("0+")
-    topic_name: str = string("0+", names="topic")
-    partitions: list[int] = array("int32", "0+")
-
-
-class Assignment(Struct):
-    topic_partitions: list[TopicPartitions] = array(TopicPartitions, "0+")
 
 
 class Member(Struct):

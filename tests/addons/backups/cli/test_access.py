@@ -8,7 +8,7 @@ import pytest
 
 from pegel.errors import AuthorizationError, BrokerError, UnsupportedVersionError, broker_error
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.restore_credentials import RestoredCredential
+from pegel.protocol.messages.describe_credentials import StoredCredential
 from pegel.security.acl.rules import Operation, Pattern, Permission, Resource, Rule
 from pegel.security.scram import Mechanism
 from pegel_addons.backups.cli.access import restore_rules, restore_users
@@ -60,7 +60,7 @@ async def test_each_user_gets_its_keys_or_is_reported():
     assert await restore_users(client, users, 7) == ["without-keys"]
     keys = {"iterations": 5000, "salt": b"\1", "stored_key": b"\2", "server_key": b"\3"}
     assert [one for call in ask.await_args_list for one in call.args[0].credentials] == [
-        RestoredCredential(user=name, mechanism=Mechanism.of("SCRAM-SHA-512"), **keys)
+        StoredCredential(user=name, mechanism=Mechanism.of("SCRAM-SHA-512"), **keys)
         for name in names
     ]
     assert ask.await_args.kwargs == {"timeout": 7}

@@ -23,6 +23,7 @@ from pegel.protocol.messages.offset_commit import OffsetCommitRequest, OffsetCom
 from pegel.runtime.clock import RealClock
 from pegel.runtime.networks.network import RealNetwork
 from pegel.types import TopicPartition
+from tests.client.cluster.network.ungreeted import connect_without_greeting
 
 # Far longer than the timeouts below: a call that waits for one of these fails by ``_PATIENCE``.
 _OPTIONS = ClientOptions(request_timeout=120.0, topic_grace=120.0)
@@ -313,9 +314,7 @@ async def test_abandoned_requests_are_not_resent_by_the_kernel() -> None:
             ended.set_result(exc)
 
     listener = await RealNetwork().listen(Peer, "127.0.0.1", 0)
-    connection = await Connection.open(
-        RealNetwork(), RealClock(), *listener.address, negotiate=False
-    )
+    connection = await connect_without_greeting(*listener.address)
     pending = connection.send(MetadataRequest())
     connection.withdraw()
     async with asyncio.timeout(_PATIENCE):

@@ -7,12 +7,10 @@ import struct
 
 import pytest
 
-from pegel.cluster.network.connection import Connection
 from pegel.errors import RequestTimeoutError
 from pegel.protocol.codec import encode_response
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
-from pegel.runtime.clock import RealClock
-from pegel.runtime.networks.network import RealNetwork
+from tests.client.cluster.network.ungreeted import connect_without_greeting
 
 TIMEOUT, PIECES = 0.2, 30
 
@@ -33,7 +31,7 @@ async def test_a_response_may_take_long_while_it_keeps_arriving(pieces_sent: int
 
     async with await asyncio.start_server(serve, "127.0.0.1", 0) as server:
         address = server.sockets[0].getsockname()
-        connection = await Connection.open(RealNetwork(), RealClock(), *address, negotiate=False)
+        connection = await connect_without_greeting(*address)
         asking = connection.transfer(MetadataRequest(), version=9, timeout=TIMEOUT)
         if pieces_sent == PIECES:
             assert (await asking).cluster_id == response.cluster_id

@@ -86,7 +86,6 @@ async def _remove_members(client: AsyncClient, group: GroupDescription, timeout:
                     group_id=group.group, member_id=member.member_id, member_epoch=-1
                 ),
                 share_group_heartbeat.ShareGroupHeartbeatResponse,
-                lambda answer: answer.error_code,
                 timeout=timeout,
             )
         return
@@ -101,6 +100,5 @@ async def _remove_members(client: AsyncClient, group: GroupDescription, timeout:
     await coordinator.ask(
         leave_group.LeaveGroupRequest(group_id=group.group, members=leaving),
         leave_group.LeaveGroupResponse,
-        lambda answer: answer.error_code,
         timeout=timeout,
     )

@@ -7,13 +7,12 @@ from collections.abc import Sequence
 from uuid import UUID
 
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.consumer_group_describe import Assignment, TopicPartitions
 from pegel.protocol.messages.share_group_describe import (
-    Assignment,
     DescribedGroup,
     Member,
     ShareGroupDescribeRequest,
     ShareGroupDescribeResponse,
-    TopicPartitions,
 )
 from pegel.protocol.messages.share_group_heartbeat import (
     ShareGroupHeartbeatRequest,

@@ -93,7 +93,7 @@ async def read_state(request: Request[r.ReadShareGroupStateRequest]) -> Message:
             entry.state_epoch = answer.stored.state_epoch
             entry.start_offset = answer.stored.start
             entry.state_batches = [
-                r.StateBatch(
+                w.StateBatch(
                     first_offset=b.first,
                     last_offset=b.last,
                     delivery_state=b.state,
@@ -157,8 +157,8 @@ async def initialize_state(request: Request[i.InitializeShareGroupStateRequest])
             lambda shard, now, key, p, handle: shard.initialize(
                 now, key, p.state_epoch, p.start_offset, handle, unclean_epoch(key)
             ),
-            i.InitializeStateResult,
-            _result(i.PartitionResult),
+            w.WriteStateResult,
+            _result(w.PartitionResult),
         )
     )
 
@@ -169,15 +169,15 @@ async def delete_state(request: Request[d.DeleteShareGroupStateRequest]) -> Mess
         results=await _each(
             request,
             lambda shard, _now, key, _p, handle: shard.delete(key, handle),
-            d.DeleteStateResult,
-            _result(d.PartitionResult),
+            w.WriteStateResult,
+            _result(w.PartitionResult),
         )
     )
 
 
 @handles(s.ReadShareGroupStateSummaryRequest)
 async def read_summary(request: Request[s.ReadShareGroupStateSummaryRequest]) -> Message:
-    def result(asked: s.PartitionData, answer: StateResult) -> s.PartitionResult:
+    def result(asked: r.PartitionData, answer: StateResult) -> s.PartitionResult:
         entry: s.PartitionResult = _result(s.PartitionResult)(asked, answer)
         entry.start_offset = -1
         if answer.stored is not None:

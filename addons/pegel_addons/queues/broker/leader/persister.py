@@ -120,10 +120,10 @@ class Persister:
     # -- for coordinators of groups
 
     async def summary(self, key: SharePartitionKey) -> StateSummary:
-        asked = s.PartitionData(partition=key.partition, leader_epoch=-1)
+        asked = PartitionData(partition=key.partition, leader_epoch=-1)
         request = s.ReadShareGroupStateSummaryRequest(
             group_id=key.group_id,
-            topics=[s.ReadStateSummaryData(topic_id=key.topic_id, partitions=[asked])],
+            topics=[ReadStateData(topic_id=key.topic_id, partitions=[asked])],
         )
         response = await self._ask(key, request)
         if isinstance(response, ErrorCode):
