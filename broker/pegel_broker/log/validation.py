@@ -25,7 +25,7 @@ from pegel.protocol.record_batch.batch import (
     write_header,
 )
 from pegel.protocol.record_batch.compression import Codec, CorruptBatchError, compress
-from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_section
+from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_view
 from pegel.protocol.record_batch.examine import check_records, examine
 from pegel.protocol.record_batch.kernel import HAS_KERNEL
 from pegel.protocol.record_batch.retain import rewrite_deltas
@@ -157,7 +157,7 @@ def check_client_batch(
         raise LogError(error.code, error.message) from error
     try:
         most = min(most_decompressed, config.max_decompressed_batch_bytes)
-        section = records_section(records, 0, header, most, strict=True)
+        section = records_view(records, 0, header, most, strict=True)
         checked = _check_records(records, header, section, config, now_ms)
         if check is not None:
             checked.found = check.read(checked.records)
@@ -245,7 +245,7 @@ def check_restored_records(records: Buffer) -> None:
 
 
 def _check_records(
-    records: Buffer, header: BatchHeader, section: bytes, config: LogConfig, now_ms: int
+    records: Buffer, header: BatchHeader, section: Buffer, config: LogConfig, now_ms: int
 ) -> CheckedBatch:
     """Check every record in the batch's decompressed records section (``section``).
 
@@ -255,18 +255,18 @@ def _check_records(
     attributes = header.attributes
     codec = attributes & CODEC_MASK
     if codec and len(section) > config.max_decompressed_message_bytes:
-        check_record_sizes(section, config.max_decompressed_message_bytes)
+        check_record_sizes(bytes(section), config.max_decompressed_message_bytes)
     if attributes & LOG_APPEND_TIME and config.log_append_time:
         why = "Send batches with CreateTime: only brokers stamp them with LogAppendTime."
         count = min(header.record_count, REJECTED_RECORDS_MAX)
         raise RejectedRecordsError([(n, why) for n in range(count)], ErrorCode.INVALID_TIMESTAMP)
     if config.compact_policy and not has_keys:
-        refuse_without_key(section, header)
+        refuse_without_key(bytes(section), header)
     if not config.log_append_time and (
         now_ms - earliest > config.timestamp_before_max_ms
         or latest - now_ms > config.timestamp_after_max_ms
     ):
-        refuse_times(section, header, config, now_ms)
+        refuse_times(bytes(section), header, config, now_ms)
     target = codec if config.compression_type == _KEEP else _CODECS[config.compression_type]
     attributes &= _CLIENT_ATTRIBUTES
     if (
@@ -277,7 +277,7 @@ def _check_records(
     ):
         return CheckedBatch(header, records)
     if not consecutive:
-        section = rewrite_deltas(section, header, renumber=True)
+        section = rewrite_deltas(bytes(section), header, renumber=True)
     true = header._replace(attributes=attributes, max_timestamp=latest)
     return _written(records, true, section, Codec(target), config, same=consecutive)
 
@@ -285,7 +285,7 @@ def _check_records(
 def _written(
     records: Buffer,
     header: BatchHeader,
-    section: bytes,
+    section: Buffer,
     codec: Codec,
     config: LogConfig,
     *,

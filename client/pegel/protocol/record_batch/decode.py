@@ -93,13 +93,20 @@ class BatchReader:
 
 
 def records_section(
+    buffer: Buffer, position: int, header: BatchHeader, max_bytes: int = DEFAULT_MAX_BYTES
+) -> bytes:
+    """A copy of ``records_view``, whose slices are bytes too."""
+    return bytes(records_view(buffer, position, header, max_bytes))
+
+
+def records_view(
     buffer: Buffer,
     position: int,
     header: BatchHeader,
     max_bytes: int = DEFAULT_MAX_BYTES,
     *,
     strict: bool = False,
-) -> bytes:
+) -> Buffer:
     """The decompressed records of the batch at ``position``.
 
     ``strict``: also reject compressed data that only some clients can read.
@@ -110,11 +117,11 @@ def records_section(
     end = position + header.batch_length + LENGTH_OVERHEAD
     view = memoryview(buffer)[position + HEADER_SIZE : end]
     if not header.attributes & CODEC_MASK:
-        return bytes(view)
+        return view
     try:
         codec = header.codec
     except ValueError as error:
         raise invalid(str(error)) from None
     if strict:
         check_framing(codec, view)
-    return bytes(decompress(codec, view, max_bytes))
+    return decompress(codec, view, max_bytes)

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from pegel.protocol.record_batch.batch import BatchHeader, check_batch, invalid, read_header
 from pegel.protocol.record_batch.compression import Buffer, CorruptBatchError
-from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_section
+from pegel.protocol.record_batch.decode import DEFAULT_MAX_BYTES, records_section, records_view
 from pegel.protocol.record_batch.kernel import WalkedRecord, walk
 
 # A batch can have millions of records, so only this many are listed at a time.
@@ -34,7 +34,7 @@ class BatchProperties(NamedTuple):
     has_keys: bool
 
 
-def examine(section: bytes, header: BatchHeader) -> BatchProperties:
+def examine(section: Buffer, header: BatchHeader) -> BatchProperties:
     """Check every record of a batch that has some; ``section`` contains them, decompressed.
 
     Raises:
@@ -97,7 +97,7 @@ def check_records(
     Raises:
         CorruptBatchError: they cannot.
     """
-    section = records_section(buffer, position, header, max_bytes, strict=True)
+    section = records_view(buffer, position, header, max_bytes, strict=True)
     if header.record_count:
         examine(section, header)
     elif section:
@@ -110,6 +110,6 @@ def _malformed(error: Exception, header: BatchHeader) -> CorruptBatchError:
     return invalid(str(error))
 
 
-def _left_over(section: bytes, position: int, header: BatchHeader) -> CorruptBatchError:
+def _left_over(section: Buffer, position: int, header: BatchHeader) -> CorruptBatchError:
     size = len(section) - position
     return invalid(f"{size} bytes after the last of {header.record_count} records")

@@ -283,7 +283,7 @@ def _plain_records(section: bytes, header: BatchHeader) -> list[tuple[int, bytes
 
 
 def walk(
-    data: bytes, at: int, count: int, last_delta: int, found: list[WalkedRecord] | None, /
+    records: Buffer, at: int, count: int, last_delta: int, found: list[WalkedRecord] | None, /
 ) -> tuple[int, int, int, bool, bool]:
     """Check the ``count`` records that begin at ``at``. This defines a well-formed record.
 
@@ -295,9 +295,10 @@ def walk(
         found: the records are appended to this list.
 
     Raises:
-        IndexError: ``data`` ends within a record.
+        IndexError: ``records`` ends within a record.
         ValueError: a record is malformed.
     """
+    data = bytes(records)
     # Numbers keep their zigzag encoding: twice the number, and odd if it is negative. Most have one
     # byte, and a call for each of those would double the time.
     earliest, latest = UNLIMITED, _INT64_MIN
