@@ -47,7 +47,7 @@ Feature levels:
 Settings of missing parts:
   group: missing
   text: >-
-    These are [idle or fixed](settings.md#supported-idle-and-fixed-settings).
+    Those of Kafka's threads, plug-ins and the like are [idle or fixed](settings.md#supported-idle-and-fixed-settings).
   where:
     "settings/DescribeConfigs/all of a broker": ["DescribeConfigs: *(missing)", "DescribeConfigs: *.read_only"]
     "settings/Each setting of brokers/background.threads": ["*"]
@@ -123,8 +123,8 @@ A share group's topic is created again:
 Failures are detected sooner:
   group: otherwise
   text: >-
-    Brokers are [fenced](../concepts/elections.md#a-partitions-leader) sooner, leadership returns sooner, and a silent
-    follower leaves the ISR sooner. So [the defaults](settings.md#brokers) of `broker.session.timeout.ms`,
+    Kafka takes 9 seconds to [fence](../concepts/elections.md#a-partitions-leader) a broker, 30 to drop a silent
+    follower, and 5 minutes to return leadership. [The defaults](settings.md#brokers) of `broker.session.timeout.ms`,
     `broker.heartbeat.interval.ms`, `leader.imbalance.check.interval.seconds` and `replica.fetch.wait.max.ms` differ.
   where:
     "settings/DescribeConfigs/all of a broker":
@@ -192,7 +192,7 @@ Old versions with another meaning:
 Limits where Kafka has none:
   group: otherwise
   text: >-
-    `max.connections`, `queued.max.request.bytes` and `group.max.size` have [defaults](settings.md#brokers).
+    `max.connections`, `queued.max.request.bytes` and `group.max.size` are [finite by default](settings.md#brokers).
   where:
     "settings/DescribeConfigs/all of a broker":
       - "*.group.max.size.value"
@@ -245,12 +245,11 @@ Share sessions:
   where:
     "share_groups/ShareFetch/on another connection": ["*"]
 
-Tokens without an expected audience or issuer:
+Tokens without an expected audience:
   group: otherwise
   text: >-
-    A broker starts without `sasl.oauthbearer.expected.audience` and `sasl.oauthbearer.expected.issuer`. It then accepts
-    tokens that are signed with the issuer's keys and name no audience. Kafka refuses to start, unless
-    `sasl.oauthbearer.allow.unverified.*` is set.
+    A broker starts without `sasl.oauthbearer.expected.audience`, and then accepts tokens that name no audience. Kafka
+    refuses to start, unless `sasl.oauthbearer.allow.unverified.audience` is set.
   where: {}
 
 Records above the limit for decompression:

@@ -31,6 +31,7 @@ _USUAL = (
     "Print one JSON document, not a table.",
     "Only show what would be done.",
 )
+_PREVIEW_BY_DEFAULT = "Only show what would be done. This is the default."
 _USUAL_MEANINGS = (
     "Unless a command says otherwise, `--json` prints one JSON document, and `--dry-run` only "
     "shows what would be done."
@@ -38,6 +39,11 @@ _USUAL_MEANINGS = (
 # The options that all commands of these groups have are listed with the group.
 _SHARED_AMONG = ("pegel bench", "pegel mirror", "pegel rights", "pegel quotas")
 _APART = ("pegel bench profile",)
+# Options for the second of two things repeat those for the first, with these words replaced.
+_COUNTERPARTS = {
+    "TO": ("--from-", "--to-", "FROM", "TO"),
+    "the key": ("--value-", "--key-", "value", "key"),
+}
 # Click's notes on an option, such as its default and its range, follow its text.
 _NOTES = re.compile(r"\s*(\[(default: |[-\d.<=]*x[<>]|required).*\])?$")
 # Fewer options than this are listed one by one, even if another command has the same.
@@ -66,18 +72,20 @@ def document() -> str:
     contexts = list(below(click.Context(pegel, info_name="pegel")))
     options = {context.command_path: _options(context) for context in contexts}
     connection = [one for one in options["pegel certificates"] if one.flag != "--json"]
-    unconnected = []
+    connected, unconnected = [], []
     for path, own in options.items():
         if (others := _beside_connection(own, connection)) is not None:
             options[path] = others
+            connected.append(path)
         elif own:
             unconnected.append(path)
+    exceptions = _code(_shortest_names(unconnected, connected))
     blocks = [
         _HEAD,
         "## Conventions",
         "\n".join(f"- {one}" for one in (_USUAL_MEANINGS, _PATTERN, _TIME)),
         "## Connection options",
-        f"All commands take these options, except for {_by_group(unconnected)}.",
+        f"All commands take these options, except for {exceptions}.",
         "\n".join(one.item() for one in connection),
     ]
     lists = _OptionLists()
@@ -120,15 +128,23 @@ class _OptionLists:
             yield from (f"  {self._change(one, model)}" for one in differing)
             return
         elsewhere: dict[str, list[str]] = {}
+        repeated: dict[str, list[str]] = {}
         for option in options:
+            if subject := _repeated_for(option, options):
+                repeated.setdefault(subject, []).append(option.flag)
+                continue
             first = self._explained_at.setdefault((option.usage, option.text), path)
             if option.text in _USUAL:
                 elsewhere.setdefault("", []).append(f"`{option.flag}`")
+            elif option.text == _PREVIEW_BY_DEFAULT:
+                elsewhere.setdefault("", []).append(f"`{option.flag}` (the default)")
             elif first == path or len(option.item().split()) < _WORDS_FOR_A_REFERENCE:
                 yield option.item()
             else:
                 notes = "" if option in self._listed[first] else inline(option.notes)
                 elsewhere.setdefault(first, []).append(f"`{option.flag}` {notes}".strip())
+        for subject, flags in repeated.items():
+            yield f"- Likewise for {subject}: {_code(flags)}."
         usual = elsewhere.pop("", [])
         yield from (f"- As for {_link(at)}: {', '.join(flags)}." for at, flags in elsewhere.items())
         if usual:
@@ -146,7 +162,19 @@ class _OptionLists:
     def _change(self, option: _Option, model: str) -> str:
         if all(one.text != option.text for one in self._listed[model]):
             return option.item()
-        return f"- `{option.flag}`: {inline(option.notes) or 'no default'}"
+        has_default = "default" in option.notes
+        return f"- `{option.flag}`: {inline(option.notes) if has_default else 'no default'}"
+
+
+def _repeated_for(option: _Option, options: list[_Option]) -> str:
+    """Return "TO" for --to-user, which repeats --from-user, and "" if nothing is repeated."""
+    for subject, (prefix, own_prefix, word, own_word) in _COUNTERPARTS.items():
+        for other in options:
+            usage = other.usage.replace(prefix, own_prefix)
+            text = other.text.replace(word, own_word)
+            if usage != other.usage and option == _Option(usage, text, other.notes):
+                return subject
+    return ""
 
 
 def _beside_connection(own: list[_Option], connection: list[_Option]) -> list[_Option] | None:
@@ -166,7 +194,7 @@ def _description(context: click.Context) -> Iterator[str]:
     previous = ""
     for paragraph in paragraphs(command.help):
         if paragraph == _PATTERN:
-            yield "Names may be [patterns](#conventions)."
+            yield "Topic names may be [patterns](#conventions)."
         elif paragraph.startswith("```") and "pegel " in paragraph and previous.endswith("."):
             yield _formats_in(paragraph)
         else:  # also a block that completes a sentence
@@ -189,14 +217,12 @@ def _link(path: str) -> str:
     return f"[`{path.removeprefix('pegel ')}`](#{path.replace(' ', '-')})"
 
 
-def _by_group(paths: Iterable[str]) -> str:
-    """Name commands as in "`up`, `deploy` (`container`, `plan`)"."""
-    groups: dict[str, list[str]] = {}
-    for path in paths:
-        _, group, *rest = path.split(maxsplit=2)
-        groups.setdefault(group, []).extend(rest)
-    return ", ".join(
-        f"`{name}` ({_code(own)})" if own else f"`{name}`" for name, own in groups.items()
+def _shortest_names(paths: list[str], others: list[str]) -> Iterable[str]:
+    """Name the commands in ``paths``, or their group if none of the ``others`` is in it."""
+    mixed = {path.split()[1] for path in others}
+    return dict.fromkeys(
+        path.removeprefix("pegel ") if path.split()[1] in mixed else path.split()[1]
+        for path in paths
     )
 
 

@@ -54,7 +54,10 @@ _CLASS = re.compile(r"\b(?!None\b)[A-Z]\w+")
 # These methods pass most of their arguments on to a class that explains them.
 _OPTIONS = {"Client.producer": ProducerOptions, "Client.consumer": ConsumerOptions}
 _BULLET = re.compile(r"\s- ")
-_FROM_ANY_THREAD = re.compile(r",? without asyncio, from any thread")
+# The docstring of each synchronous class has these words, which the page's rules replace.
+_FACADE_WORDS = re.compile(
+    r",? without asyncio, from any thread|\s*Names, types and behaviour are those of ``[\w.]+``\."
+)
 _BLOCKS = {
     "__enter__": "`with`",
     "__iter__": "`for`",
@@ -154,7 +157,7 @@ class _Page:
             yield signature(value.__name__, value)
             yield from paragraphs(value.__doc__)
             return
-        text = paragraphs(_FROM_ANY_THREAD.sub("", _docstring(value)))
+        text = paragraphs(_FACADE_WORDS.sub("", _docstring(value)))
         if twin:
             text[1:] = map(_synchronous, paragraphs(_docstring(twin.value))[1:])
         named = _explained_names(text)
@@ -185,8 +188,11 @@ class _Page:
             for name in [*types, *(one for one in members if one not in types)]
             if name in typed or not (name in named or _function(members[name]))
         ]
+        if issubclass(value, enum.Enum):
+            yield f"Values: {_names(list(value.__members__))}."
+            plain = [name for name in plain if name not in value.__members__]
         if plain:
-            yield f"{'Values' if issubclass(value, enum.Enum) else 'Attributes'}: {_names(plain)}."
+            yield f"Attributes: {_names(plain)}."
         yield from self._members(entry, members, bases)
 
     def _members(
