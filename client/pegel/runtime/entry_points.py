@@ -9,8 +9,10 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
+from pegel.runtime.version import own_distribution
+
 if TYPE_CHECKING:
-    from importlib.metadata import EntryPoint
+    from importlib.metadata import Distribution, EntryPoint
 
 REINSTALL = "install Pegel again (in a checkout: `make install`)"
 
@@ -22,17 +24,24 @@ class InstallationError(ImportError):
 @cache
 def declared() -> dict[str, dict[str, EntryPoint]]:
     """Return the entry points by group and name. Raises InstallationError."""
-    # This import takes a tenth of a command's time, and many commands need no entry point.
-    from importlib.metadata import PackageNotFoundError, distribution
-
-    try:
-        points = distribution("pegel").entry_points
-    except PackageNotFoundError:
-        raise InstallationError(f"Pegel's package metadata is missing: {REINSTALL}") from None
     groups: dict[str, dict[str, EntryPoint]] = {}
-    for point in points:
+    for point in (own_distribution() or _of_other_release()).entry_points:
         groups.setdefault(point.group, {})[point.name] = point
     return groups
+
+
+def _of_other_release() -> Distribution:
+    """Return the metadata that an editable checkout keeps from the day of its installation.
+
+    Metadata from before the add-ons had entry points is refused. With it, nodes would run without
+    queues and locks, and commands would skip the add-ons' checks and options, without an error.
+    """
+    from importlib.metadata import distributions
+
+    for found in distributions(name="pegel"):
+        if "pegel.node" in found.entry_points.groups:
+            return found
+    raise InstallationError(f"Pegel's package metadata is missing or out of date: {REINSTALL}")
 
 
 def names(group: str) -> list[str]:

@@ -12,6 +12,10 @@ from __future__ import annotations
 import functools
 import re
 from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from importlib.metadata import Distribution
 
 # "0.2.0" in the commit that is released, "0.3.0.dev0" from the next one on.
 NUMBER = "0.9.0.dev0"
@@ -29,12 +33,23 @@ def current_version() -> str:
     if (source / "client" / "pegel" / "runtime" / "version.py").exists():
         # A checkout: the installed metadata is from the day of its installation.
         return version_of(source)
-    from importlib.metadata import PackageNotFoundError, version
+    own = own_distribution()
+    return NUMBER if own is None else own.version
 
-    try:
-        return version("pegel")
-    except PackageNotFoundError:
-        return NUMBER
+
+def own_distribution() -> Distribution | None:
+    """The installed metadata of this release, if there is any.
+
+    That of another release may come first: ``pip install --target --upgrade`` leaves it behind.
+    """
+    # This import takes a tenth of a command's time, and many commands do not need it.
+    from importlib.metadata import distributions
+
+    for found in distributions(name="pegel"):
+        # ``found.version`` would import a parser of e-mails, and fail for an empty folder.
+        if _version_in(found.read_text("METADATA") or "").partition("+")[0] == NUMBER:
+            return found
+    return None
 
 
 def version_of(source: Path) -> str:
@@ -49,9 +64,13 @@ def version_of(source: Path) -> str:
 
 def _packaged(metadata: Path) -> str:
     """The version in the metadata of an sdist; "" if there is none."""
-    text = _read(metadata)
-    found = re.search(r"^Version: (\S+)$", text, re.MULTILINE)
-    return found[1] if found and found[1].startswith(NUMBER) else ""
+    version = _version_in(_read(metadata))
+    return version if version.startswith(NUMBER) else ""
+
+
+def _version_in(metadata: str) -> str:
+    found = re.search(r"^Version: (\S+)$", metadata, re.MULTILINE)
+    return found[1] if found else ""
 
 
 def _head(git: Path) -> str:
