@@ -6,7 +6,14 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
+from dev.support.tiers import marked
 from pegel_bench.chaos.releases import COMMITS, PACKAGES, Release
+
+_NAMES = list(COMMITS)[list(COMMITS).index("0.2.0.dev2") :]
+# The releases that have `pegel deploy`, as the cases of a test.
+WITH_DEPLOY = marked(_NAMES, pytest.mark.nightly, except_for=[_NAMES[0], _NAMES[-1]])
 
 
 def deploy_of(name: str, scratch: Path, *words: str) -> None:

@@ -15,7 +15,7 @@ from click.testing import CliRunner
 from cryptography import x509
 
 import pegel_deploy
-from dev.support.earlier_release import deploy_of
+from dev.support.earlier_release import WITH_DEPLOY, deploy_of
 from pegel.text.parsing import properties_file
 from pegel_bench.chaos.lan import why_not
 from pegel_bench.chaos.releases import RELEASES, missing
@@ -190,10 +190,11 @@ def test_options_stay_until_they_are_given_again(tmp_path: Path) -> None:
 @pytest.mark.ci
 @pytest.mark.process
 @pytest.mark.skipif(bool(missing(RELEASES["format-3"])), reason="needs the project's history")
-def test_a_folder_of_the_last_release_keeps_its_options(tmp_path: Path) -> None:
+@pytest.mark.parametrize("release", WITH_DEPLOY)
+def test_a_folder_of_an_earlier_release_keeps_its_options(release: str, tmp_path: Path) -> None:
     output = tmp_path / "plan"
     chosen = f"--image={IMAGE} --namespace=logs --nodes=5 --storage=1Ti --output={output}"
-    deploy_of("0.2.0.dev2", tmp_path, "kubernetes", *chosen.split())
+    deploy_of(release, tmp_path, "kubernetes", *chosen.split())
     before = properties_file.parse((output / "server.properties").read_text())
     del before["default.replication.factor"], before["min.insync.replicas"]  # now the defaults
     assert "now run" in _again(output)

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from dev.support.earlier_release import deploy_of
+from dev.support.earlier_release import WITH_DEPLOY, deploy_of
 from pegel.text.parsing import properties_file
 from pegel_bench.chaos.releases import RELEASES, missing
 from pegel_deploy import hosts_folder
@@ -76,10 +76,11 @@ def test_added_brokers_get_the_settings_for_all_hosts(output: Path) -> None:
 @pytest.mark.ci
 @pytest.mark.process
 @pytest.mark.skipif(bool(missing(RELEASES["format-3"])), reason="needs the project's history")
-def test_a_folder_of_the_last_release_keeps_its_options_and_settings(tmp_path: Path) -> None:
+@pytest.mark.parametrize("release", WITH_DEPLOY)
+def test_a_folder_of_an_earlier_release_keeps_its_settings(release: str, tmp_path: Path) -> None:
     output, wheel = tmp_path / "plan", tmp_path / "pegel-0.2.0-py3-none-any.whl"
     wheel.write_text("the package")
-    deploy_of("0.2.0.dev2", tmp_path, "plan", *HOSTS, f"--output={output}", f"--package={wheel}")
+    deploy_of(release, tmp_path, "plan", *HOSTS, f"--output={output}", f"--package={wheel}")
     for host in HOSTS:
         _add(output / host / "etc/server.properties", "# for audits\nlog.retention.hours=-1\n")
     (cluster_id,) = set(_values(output, "cluster.id"))
