@@ -55,7 +55,8 @@ assert [record.key for record in records[3000:]] == [value[:9] or None for value
 
 
 # Of these tests, the first tier runs with the compiled modules.
-_CORE = ("broker", "client/protocol", "system/simulation")
+_OF_ADDONS = [f"addons/{name}/broker" for name in ("backups", "locks", "page", "queues")]
+_CORE = ("broker", *_OF_ADDONS, "client/protocol", "system/simulation")
 # These handle single records, so their further cases run too.
 _OF_LOGS = ("damaged_batches", "headers", "compaction", "compaction_rules", "timestamp_lookup")
 _OF_CLIENTS = ("protocol/record_batch", "producer", "consumer", "sync", "test_serializers.py")
