@@ -8,8 +8,11 @@ from itertools import product
 
 from pegel_bench.load.spec import ProduceLoad
 from pegel_bench.run.bench import Bench
+from pegel_bench.run.warm_memory import warm_memory
 
 ACKS = {"0": 0, "1": 1, "all": -1}
+# Generous rates for the brokers of one small machine.
+_BYTES_PER_SECOND, _BATCHES_PER_SECOND = 500_000_000, 15_000
 
 
 def throughput(
@@ -25,9 +28,23 @@ def throughput(
             spec, driver="raw", acks=-1, partitions=max(partitions), bootstrap=target.bootstrap
         )
         bench.warm(target, first)
-    for number, target, (driver, count, mode) in bench.turns([*product(drivers, partitions, acks)]):
-        case: dict[str, object] = {"acks": mode, "partitions": count}
-        if len(drivers) > 1:
-            case["client"] = driver
-        load = replace(spec, partitions=count, acks=ACKS[mode], driver=driver)
-        bench.run(target, load, case, "throughput", number)
+    cases = [*product(drivers, partitions, acks)]
+    with warm_memory(_cached_bytes(bench, spec), bench.watcher.say) as memory:
+        for number, target, (driver, count, mode) in bench.turns(cases):
+            case: dict[str, object] = {"acks": mode, "partitions": count}
+            if len(drivers) > 1:
+                case["client"] = driver
+            load = replace(spec, partitions=count, acks=ACKS[mode], driver=driver)
+            memory.fill(lambda: bench.interrupt.asked)
+            bench.run(target, load, case, "throughput", number)
+
+
+def _cached_bytes(bench: Bench, spec: ProduceLoad) -> int:
+    """About how much one measurement adds to the page cache, if the brokers were started here."""
+    if spec.rate or all(target.cluster is None for target in bench.targets):
+        return 0
+    if spec.records:
+        return spec.records * spec.record_bytes * bench.replication
+    batch_bytes = spec.batch_records * spec.record_bytes
+    rate = min(_BYTES_PER_SECOND, _BATCHES_PER_SECOND * batch_bytes)
+    return int(rate * (spec.warm_up + spec.seconds)) * bench.replication

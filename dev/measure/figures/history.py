@@ -166,8 +166,7 @@ def _live_beside_replay(bench: Bench, site: _Site, spec: ProduceLoad) -> Figures
 
 
 def _move_beside_client(topic: StoredTopic, live: StoredTopic, spec: ProduceLoad) -> Figures:
-    level_memory()
-    with _live_writes(live, spec) as waits:
+    with level_memory(), _live_writes(live, spec) as waits:
         seconds_per_gb = _add_replica(topic)
     _remove_replica(topic)
     return {"s_per_gb": seconds_per_gb, "p99_ms": _p99_ms(waits)}
@@ -175,8 +174,8 @@ def _move_beside_client(topic: StoredTopic, live: StoredTopic, spec: ProduceLoad
 
 def _move_alone(topic: StoredTopic) -> Figures:
     time.sleep(_CLIENT_GONE_AFTER)
-    level_memory()
-    seconds_per_gb = _add_replica(topic)
+    with level_memory():
+        seconds_per_gb = _add_replica(topic)
     _remove_replica(topic)
     return {"s_per_gb": seconds_per_gb}
 

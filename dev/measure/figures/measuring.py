@@ -74,7 +74,7 @@ class Part:
     Attributes:
         plan, work: the clusters, and what is done on them.
         conditions: sentences for the page, in which ``{flush_ms}`` is the time of a flush.
-        writes_much: its loads fill the page cache, so they depend on the state of the memory.
+        writes_much: other programs than the bench fill the page cache; see ``level_memory``.
     """
 
     figures: tuple[Figure, ...]
@@ -167,7 +167,7 @@ _PAIRS = replace(
 )
 _APART = replace(_BOTH, delay_ms=ROUND_TRIP_MS / 2)
 _WARM = "Kafka first repeated the loads until its JVMs had stopped compiling."
-_LEVEL = f"{_WARM} Each measurement began with a synced page cache and freshly freed memory."
+_LEVEL = f"{_WARM} No measurement had to wait for the host to provide memory."
 _OTHER_APPLICATIONS = {name: load for name, load in APPLICATIONS.items() if name != "services"}
 PARTS = {
     "ack-modes": Part(
@@ -175,7 +175,6 @@ PARTS = {
         _BOTH,
         _ack_modes,
         _LEVEL,
-        writes_much=True,
     ),
     "services": Part(
         _of("application", load=["services", "synced"]) + _of("failover"),
@@ -195,14 +194,13 @@ PARTS = {
         tuple(figure for figure in _of("history") if figure.case["load"] not in REPLAYS),
         _PAIRS,
         history,
-        _WARM + " Each move began with a synced page cache and freshly freed memory.",
+        _WARM + " Each move began with a synced page cache.",
     ),
     "batches": Part(
         _of("throughput", batches=["1 MB"]) + _of("consume"),
         _BOTH,
         _batches,
         _LEVEL,
-        writes_much=True,
     ),
     "applications": Part(
         _of("application", load=_OTHER_APPLICATIONS),
@@ -254,8 +252,10 @@ class _LevelBench(SteadyBench):
     def topic(
         self, target: Target, partitions: int, *, led_by_controller: bool = False
     ) -> Iterator[str]:
-        with super().topic(target, partitions, led_by_controller=led_by_controller) as name:
-            level_memory()
+        with (
+            super().topic(target, partitions, led_by_controller=led_by_controller) as name,
+            level_memory(),
+        ):
             yield name
 
 

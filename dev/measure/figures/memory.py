@@ -1,24 +1,22 @@
-"""Gives every measurement the same memory conditions.
-
-A virtual machine may return free pages to its host. Writing to such pages is several times slower
-than writing to pages that were just freed, so a system would profit from following a large load.
-"""
+"""Gives measurements outside the bench's own loads the same memory conditions."""
 
 from __future__ import annotations
 
-import mmap
+import contextlib
 import os
+from collections.abc import Iterator
 
-import psutil
+from pegel.runtime.scheduling.callbacks import ignore
+from pegel_bench.run.warm_memory import warm_memory
 
 # About what three replicas write in one round.
-_FREED_BYTES_MAX = 2_000_000_000
+_WRITTEN_BYTES = 2_000_000_000
 
 
-def level_memory() -> None:
-    """Write back what earlier loads left in the page cache, then use pages and free them."""
+@contextlib.contextmanager
+def level_memory() -> Iterator[None]:
+    """Write back what earlier loads left in the page cache, and keep quick pages at hand."""
     os.sync()
-    size = min(_FREED_BYTES_MAX, psutil.virtual_memory().available // 2)
-    with mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE) as pages:
-        for position in range(0, size, mmap.PAGESIZE):
-            pages[position] = 1
+    with warm_memory(_WRITTEN_BYTES, ignore) as memory:
+        memory.fill()
+        yield

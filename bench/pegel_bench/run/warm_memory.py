@@ -1,0 +1,134 @@
+"""Gives all measurements memory of the same speed, on a virtual machine that returns free memory.
+
+There, the first write to a page that has been free for a few seconds is about ten times slower than
+usual. A busy broker's host has no such pages. But a short measurement would be slow or quick
+depending on how much the previous one had just freed.
+
+So the bench holds pages in the page cache, as the holes of a sparse file. They need no disk space,
+and the kernel can take them back at any time. A thread frees them as fast as the brokers use up
+memory, and takes them again when a topic is deleted.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator
+
+_STEP_BYTES = 8 << 20
+_LOOK_SECONDS = 0.02
+# A probe needs more pages than the end of an earlier process may have freed just now.
+_PROBE_BYTES = 512 << 20
+_TIMED_STEPS = 4
+# Memory counts as returned if new pages take this many times as long as those that were just freed.
+_SLOWER = 3.0
+
+
+def free_memory_bytes() -> int:
+    return os.sysconf("SC_AVPHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+
+
+class HeldPages:
+    """The first ``held`` bytes of a sparse file, in the page cache."""
+
+    def __init__(self, stack: contextlib.ExitStack, size: int) -> None:
+        self.size = size // _STEP_BYTES * _STEP_BYTES
+        self.held = 0
+        self._file = stack.enter_context(tempfile.TemporaryFile()).fileno()  # noqa: SIM115
+        self._nowhere = stack.enter_context(open(os.devnull, "wb")).fileno()  # noqa: SIM115
+        os.ftruncate(self._file, self.size)
+
+    def take(self) -> None:
+        os.sendfile(self._nowhere, self._file, self.held, _STEP_BYTES)
+        self.held += _STEP_BYTES
+
+    def free(self) -> None:
+        self.held -= _STEP_BYTES
+        os.posix_fadvise(self._file, self.held, 0, os.POSIX_FADV_DONTNEED)
+
+
+def are_new_pages_slow(pages: HeldPages, now: Callable[[], float] = time.thread_time) -> bool:
+    """Compare the time for taking pages that have long been free with that for taking them anew."""
+
+    def timed() -> float:
+        began = now()
+        for _ in range(_TIMED_STEPS):
+            pages.take()
+        return now() - began
+
+    while pages.held < _PROBE_BYTES - _TIMED_STEPS * _STEP_BYTES:
+        pages.take()
+    new = timed()
+    for _ in range(_TIMED_STEPS):
+        pages.free()
+    return new > _SLOWER * timed()
+
+
+def balance(pages: HeldPages, level: int, free_bytes: Callable[[], int]) -> int:
+    """Free or take pages until the free memory is at ``level``; return the level for next time."""
+    while pages.held and free_bytes() < level - _STEP_BYTES:
+        pages.free()
+    while pages.held < pages.size and free_bytes() > level + _STEP_BYTES:
+        pages.take()
+    return level if 0 < pages.held < pages.size else free_bytes()
+
+
+class WarmMemory:
+    """Balances the pages in a thread. Without ``pages``, nothing is done."""
+
+    def __init__(self, pages: HeldPages | None = None) -> None:
+        self._pages = pages
+        self._level = 0
+        self._lock = threading.Lock()
+        self._stopped = threading.Event()
+        self._thread = threading.Thread(target=self._run, name="warm memory", daemon=True)
+
+    def fill(self, is_interrupted: Callable[[], bool] = lambda: False) -> None:
+        """Call this before each measurement. It takes seconds if the pages are new."""
+        if self._pages is None:
+            return
+        with self._lock:
+            self._pages.held = 0  # The kernel may have taken some back.
+            while self._pages.held < self._pages.size and not is_interrupted():
+                self._pages.take()
+            self._level = free_memory_bytes()
+        if not self._thread.is_alive():
+            self._thread.start()
+
+    def close(self) -> None:
+        self._stopped.set()
+        if self._thread.is_alive():
+            self._thread.join()
+
+    def _run(self) -> None:
+        assert self._pages is not None
+        while not self._stopped.wait(_LOOK_SECONDS):
+            with self._lock:
+                self._level = balance(self._pages, self._level, free_memory_bytes)
+
+
+@contextlib.contextmanager
+def warm_memory(size: int, say: Callable[[str], None]) -> Iterator[WarmMemory]:
+    """Prepare for measurements that each add up to ``size`` bytes to the page cache.
+
+    At most half of the free memory is held, and none if new pages are as quick as others.
+    """
+    with contextlib.ExitStack() as stack:
+        pages = None
+        size = min(size, free_memory_bytes() // 2) if sys.platform == "linux" else 0
+        if size >= _PROBE_BYTES:
+            with contextlib.suppress(OSError):  # A limit on the size of files, for example.
+                probed = HeldPages(stack, size)
+                if are_new_pages_slow(probed):
+                    pages = probed
+                    say(
+                        "this virtual machine is slow to provide memory that was free, so the "
+                        f"bench first takes {size / 1e9:.1f} GB for the brokers' page cache"
+                    )
+        if pages is None:
+            stack.close()
+        yield stack.enter_context(contextlib.closing(WarmMemory(pages)))
