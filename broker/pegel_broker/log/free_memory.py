@@ -1,4 +1,4 @@
-"""Returns freed memory to the operating system, where the allocator would keep it."""
+"""Decides how much freed memory the allocator keeps, and when the operating system gets it back."""
 
 from __future__ import annotations
 
@@ -6,6 +6,18 @@ import ctypes
 
 # The process grows by about this much while large buffers are replaced.
 KEPT_BYTES_MAX = 4 << 20
+# A little more than a follower's largest response.
+_REUSED_BUFFER_BYTES = 12 << 20
+
+
+def reuse_large_buffers() -> None:
+    """Let glibc keep the memory of large requests for the next ones. Call this once.
+
+    New pages cost several times as much as copying a batch into them. glibc keeps up to twice the
+    size of the largest block that was ever freed; see M_MMAP_THRESHOLD in mallopt(3). This block
+    is never touched, and any follower that has caught up has freed one like it.
+    """
+    bytes(_REUSED_BUFFER_BYTES)
 
 
 def return_free_memory() -> None:

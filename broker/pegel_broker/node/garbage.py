@@ -9,7 +9,7 @@ from random import Random
 
 from pegel.runtime.clock import Clock
 from pegel.runtime.scheduling.ticks import TICK, next_tick
-from pegel_broker.log.free_memory import return_free_memory
+from pegel_broker.log.free_memory import return_free_memory, reuse_large_buffers
 
 # A topic with a thousand partitions creates about 100,000 objects that stay. With Python's default
 # thresholds, each such burst would trigger several full collections on the event loop. A collection
@@ -29,6 +29,7 @@ def prepare() -> None:
     gc.collect()
     gc.freeze()  # modules stay, so the garbage collector need not check them again
     gc.set_threshold(*GC_THRESHOLDS)
+    reuse_large_buffers()
 
 
 class Collector:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from unittest.mock import Mock
 
 import pytest
@@ -28,3 +30,26 @@ async def test_memory_is_returned_while_producers_expire(monkeypatch, now_ms, re
         log.retention(now_ms)
     await drain()
     assert returned.call_count == returns
+
+
+_CHURN = """
+import resource
+from pegel_broker.log.free_memory import reuse_large_buffers
+
+def churn():
+    return len([bytearray(1 << 20) for _ in range(16)])
+
+reuse_large_buffers()
+churn()
+before = resource.getrusage(resource.RUSAGE_SELF).ru_minflt
+for _ in range(10):
+    churn()
+print(resource.getrusage(resource.RUSAGE_SELF).ru_minflt - before)
+"""
+
+
+@pytest.mark.process
+@pytest.mark.linux("other systems do not have glibc")
+def test_the_memory_of_large_requests_is_used_again():
+    faults = int(subprocess.check_output([sys.executable, "-c", _CHURN]))
+    assert faults < 4096, "without it, each round gets 4,096 new pages"
