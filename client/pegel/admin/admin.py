@@ -49,7 +49,7 @@ from pegel.admin.users import UserAdmin
 from pegel.arguments.checks import check_text
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
-from pegel.cluster.request_splitting import by_topic, in_portions
+from pegel.cluster.request_splitting import by_key, in_portions
 from pegel.cluster.unanswered import needing_controller
 from pegel.errors import (
     PegelError,
@@ -465,7 +465,7 @@ class Admin(
                 that only the missing replicas have.
         """
         wait = self._timeout(timeout)
-        topics = by_topic(partitions or ())
+        topics = by_key(partitions or ())
         request = ElectLeadersRequest(
             election_type=int(unclean),
             topic_partitions=None

@@ -24,8 +24,7 @@ from pegel.admin.types import (
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator, find_coordinators
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
-from pegel.cluster.network.pool import Endpoint
-from pegel.cluster.request_splitting import in_portions
+from pegel.cluster.request_splitting import by_key, in_portions
 from pegel.consumer.commits.offsets import commit_offsets, fetch_offsets
 from pegel.errors import (
     CommitFailedError,
@@ -119,9 +118,8 @@ class GroupAdmin(AdminBase):
         return await despite_moves(self._cluster, attempt, self._timeout(timeout)) if groups else {}
 
     async def _describe(self, groups: Sequence[str], wait: float) -> dict[str, GroupDescription]:
-        by_node: dict[Endpoint, list[str]] = {}
-        for name, endpoint in (await find_coordinators(self._cluster, groups, wait)).items():
-            by_node.setdefault(endpoint, []).append(name)
+        where = await find_coordinators(self._cluster, groups, wait)
+        by_node = by_key((endpoint, name) for name, endpoint in where.items())
         requests = [
             (endpoint, some)
             for endpoint, names in by_node.items()
@@ -152,8 +150,7 @@ class GroupAdmin(AdminBase):
             response = await self._activity(group, topics, self._timeout(timeout))
         if response.error_code == ErrorCode.GROUP_ID_NOT_FOUND:
             raise _no_group(group)
-        if response.error_code:
-            raise broker_error(response.error_code, f"group {group!r}")
+        check_result(response, f"group {group!r}")
         return GroupActivity(
             {
                 m.member_id: MemberActivity(

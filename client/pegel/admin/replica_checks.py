@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from pegel.admin.base import AdminBase, only_in_pegel
 from pegel.admin.types import ReplicaCheck
-from pegel.errors import broker_error
+from pegel.errors import check_result
 from pegel.protocol.messages.check_replica import CheckReplicaRequest, CheckReplicaResponse, Verdict
 
 # Seconds between two questions. The pause doubles each time.
@@ -43,9 +43,8 @@ class ReplicaCheckAdmin(AdminBase):
                 f"broker {broker} cannot check its replicas: only Pegel's brokers can"
             ):
                 response = await self._ask_broker(broker, request, CheckReplicaResponse, wait)
-            if response.error_code:
-                what = f"the check of {topic}-{partition} on broker {broker}"
-                raise broker_error(response.error_code, what, needs="alter")
+            what = f"the check of {topic}-{partition} on broker {broker}"
+            check_result(response, what, needs="alter")
             if response.finding:
                 return ReplicaCheck(topic, partition, broker, "damaged", response.finding)
             if response.verdict == Verdict.INTACT:

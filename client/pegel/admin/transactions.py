@@ -26,7 +26,7 @@ from pegel.admin.types import (
 from pegel.cluster.coordinator import Coordinator, Kind, find_coordinators
 from pegel.cluster.list_offsets import LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
-from pegel.cluster.request_splitting import by_topic, in_portions
+from pegel.cluster.request_splitting import by_key, in_portions
 from pegel.errors import broker_error, check_result, left_out
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.describe_producers import (
@@ -114,9 +114,7 @@ class TransactionAdmin(AdminBase):
         found: dict[str, TransactionDescription] = {}
         for portion in in_portions(dict.fromkeys(transactional_ids)):
             where = await find_coordinators(self._cluster, portion, wait, Kind.TRANSACTION)
-            by_node: dict[Endpoint, list[str]] = defaultdict(list)
-            for name, endpoint in where.items():
-                by_node[endpoint].append(name)
+            by_node = by_key((endpoint, name) for name, endpoint in where.items())
             answers = await asyncio.gather(
                 *(
                     self._cluster.pool.ask(
@@ -202,7 +200,7 @@ class TransactionAdmin(AdminBase):
                 request = DescribeProducersRequest(
                     topics=[
                         TopicRequest(name=name, partition_indexes=indexes)
-                        for name, indexes in by_topic(portion).items()
+                        for name, indexes in by_key(portion).items()
                     ],
                     only_open=only_open,
                 )

@@ -136,12 +136,10 @@ class ClusterView:
         """
         for endpoint in endpoints:
             self.brokers[endpoint.node_id] = endpoint
-        topic = self.topics.get(name)
-        if topic is None or not 0 <= partition < len(topic.partitions):
+        old = self.partition(name, partition)
+        if old is None or leader_epoch <= old.leader_epoch or leader not in self.brokers:
             return False
-        old = topic.partitions[partition]
-        if leader_epoch <= old.leader_epoch or leader not in self.brokers:
-            return False
+        topic = self.topics[name]
         new = Partition(partition, leader, leader_epoch, old.replicas, old.isr, old.offline)
         partitions = (*topic.partitions[:partition], new, *topic.partitions[partition + 1 :])
         self.topics[name] = Topic(topic.name, topic.topic_id, topic.is_internal, partitions)

@@ -6,7 +6,7 @@ import logging
 
 from pegel.cluster.metadata_cache import ClusterView
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
-from pegel.cluster.request_splitting import by_topic
+from pegel.cluster.request_splitting import by_key
 from pegel.runtime.clock import Clock
 from pegel.runtime.logging.limited_log import LimitedLog, some
 from pegel.types import TopicPartition
@@ -74,7 +74,7 @@ class Reachability:
         known = self._leaderless_since if now - self._refreshed_at <= _RECENTLY else {}
         self._leaderless_since = {tp: known.get(tp, now) for tp in self._led_by(-1)}
         old = [tp for tp, since in self._leaderless_since.items() if now - since >= _LEADERLESS_FOR]
-        for topic, partitions in by_topic(old).items():
+        for topic, partitions in by_key(old).items():
             self._log.warning(
                 "topic %r has partitions without a leader: %s; `pegel cluster health` says why",
                 topic,

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import TypeVar
 
+K = TypeVar("K")
 T = TypeVar("T")
 
 # Partitions, or topics, per request. With one topic per partition, this makes 8,000 elements, below
@@ -22,9 +23,9 @@ def in_portions(things: Iterable[T], size: int | None = None) -> Iterator[list[T
         yield portion
 
 
-def by_topic(pairs: Iterable[tuple[str, T]]) -> dict[str, list[T]]:
-    """Collect the partitions of each topic, or what a request says about them, in order."""
-    topics: dict[str, list[T]] = {}
-    for topic, partition in pairs:
-        topics.setdefault(topic, []).append(partition)
-    return topics
+def by_key(pairs: Iterable[tuple[K, T]]) -> dict[K, list[T]]:
+    """Collect the values of each key in order, such as the partitions of each topic or broker."""
+    found: dict[K, list[T]] = {}
+    for key, value in pairs:
+        found.setdefault(key, []).append(value)
+    return found

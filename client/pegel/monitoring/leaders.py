@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from pegel.cluster.list_offsets import ask_leader
 from pegel.cluster.network.pool import ConnectionPool, Endpoint
-from pegel.cluster.request_splitting import in_portions
+from pegel.cluster.request_splitting import by_key, in_portions
 from pegel.errors import PegelError, RequestTimeoutError, check_result, left_out
 from pegel.monitoring.lag import LogBytes, RecordAt
 from pegel.monitoring.next_record import Batches, NextRecord, find_next_record
@@ -88,9 +88,7 @@ class LeaderQuestions:
         self, leaders: Mapping[TopicPartition, Leader], time: int
     ) -> dict[TopicPartition, int]:
         """The offset at ``time`` (as in ``list_offsets``) for each partition with a response."""
-        by_broker: dict[Endpoint, list[TopicPartition]] = {}
-        for tp, leader in leaders.items():
-            by_broker.setdefault(leader.broker, []).append(tp)
+        by_broker = by_key((leader.broker, tp) for tp, leader in leaders.items())
         epochs = {tp: leader.leader_epoch for tp, leader in leaders.items()}
         answers = await asyncio.gather(
             *(
@@ -118,9 +116,7 @@ class LeaderQuestions:
         self, positions: Iterable[RecordAt], leaders: Mapping[TopicPartition, Leader]
     ) -> dict[RecordAt, LogBytes]:
         """The size of each position's log, and of the part from there on. Only Pegel tells this."""
-        by_broker: dict[Endpoint, list[RecordAt]] = {}
-        for position in positions:
-            by_broker.setdefault(leaders[position.partition].broker, []).append(position)
+        by_broker = by_key((leaders[position.partition].broker, position) for position in positions)
         answers = await asyncio.gather(*(self._log_bytes_at(*each) for each in by_broker.items()))
         return {position: size for answer in answers for position, size in answer.items()}
 

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum
 
-from pegel.cluster.request_splitting import by_topic
+from pegel.cluster.request_splitting import by_key
 from pegel.errors import (
     BrokerError,
     PegelError,
@@ -461,7 +461,7 @@ def join_request(
     transactional_id: str, producer_id: int, epoch: int, partitions: Iterable[tuple[str, int]]
 ) -> AddPartitionsToTxnRequest:
     """The request that adds partitions to a transaction, in the versions that clients send."""
-    topics = by_topic(partitions).items()
+    topics = by_key(partitions).items()
     return AddPartitionsToTxnRequest(
         v3_and_below_transactional_id=transactional_id,
         v3_and_below_producer_id=producer_id,

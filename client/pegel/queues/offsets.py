@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pegel.admin.group_kinds import GroupPosition
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
-from pegel.cluster.request_splitting import by_topic
+from pegel.cluster.request_splitting import by_key
 from pegel.errors import check_result
 from pegel.protocol.errors import ErrorCode, Result
 from pegel.protocol.messages import alter_share_group_offsets as alter
@@ -41,7 +41,7 @@ async def all_share_positions(
     if among is not None:
         asked.topics = [
             describe.DescribeShareGroupOffsetsRequestTopic(topic_name=name, partitions=partitions)
-            for name, partitions in by_topic(sorted(among)).items()
+            for name, partitions in by_key(sorted(among)).items()
         ]
     response = await Coordinator(cluster, group).ask(
         describe.DescribeShareGroupOffsetsRequest(groups=[asked]),

@@ -11,7 +11,7 @@ from pegel.arguments.integers import with_ints
 from pegel.cluster.cancelled_tasks import on_cancelled
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.metadata import Metadata
-from pegel.cluster.request_splitting import by_topic, in_portions
+from pegel.cluster.request_splitting import by_key, in_portions
 from pegel.consumer.commits.topic_ids import TopicIds, add_ids, add_names
 from pegel.consumer.members.classic_heartbeats import Identity
 from pegel.errors import CommitFailedError, PegelError, broker_error, check_result, to_error_code
@@ -76,7 +76,7 @@ async def fetch_offsets(
     ends = asyncio.get_running_loop().time() + timeout
     for portion in in_portions(partitions):
         left = ends - asyncio.get_running_loop().time()
-        found |= await _fetch(coordinator, by_topic(portion), left, require_stable)
+        found |= await _fetch(coordinator, by_key(portion), left, require_stable)
     return found
 
 

@@ -11,7 +11,7 @@ import struct
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from pegel.cluster.request_splitting import by_topic
+from pegel.cluster.request_splitting import by_key
 from pegel.types import TopicPartition
 
 PROTOCOL_TYPE = "consumer"
@@ -100,7 +100,7 @@ def decode_assignment(data: bytes) -> tuple[TopicPartition, ...]:
 
 def encode_partitions(partitions: Iterable[TopicPartition]) -> bytes:
     """Topics with their partitions, both sorted."""
-    topics = by_topic(sorted(partitions))
+    topics = by_key(sorted(partitions))
     out = [_INT32.pack(len(topics))]
     for topic, indexes in topics.items():
         out.append(_string(topic))

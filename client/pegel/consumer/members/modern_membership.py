@@ -12,6 +12,7 @@ import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from pegel.cluster.request_splitting import by_key
 from pegel.consumer.members.group_protocol import NO_GENERATION
 from pegel.consumer.members.member_steps import (
     CommonStep,
@@ -202,9 +203,7 @@ class ModernMembership:
         )
         ids = {name: topic for topic, name in self._names.items()}
         ids |= {self._names.get(topic): topic for topic in self._assigned}  # if it was recreated
-        self.owned_ids = {}
-        for name, partition in self.owned:
-            self.owned_ids.setdefault(ids[name], []).append(partition)
+        self.owned_ids = by_key((ids[name], partition) for name, partition in self.owned)
 
 
 def _error(group: str, code: int, message: str | None) -> PegelError:
