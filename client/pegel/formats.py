@@ -28,7 +28,7 @@ def _for_json(value: object) -> object:
         return str(value)
     if isinstance(value, Enum):
         return value.value
-    raise TypeError(f"JSON cannot represent a {type(value).__name__}")
+    raise TypeError(f"JSON cannot represent the type {type(value).__name__}")
 
 
 _JSON = json.JSONEncoder(

@@ -124,6 +124,16 @@ async def test_a_consumer_may_start_before_its_topic(options):
             assert (await asyncio.wait_for(anext(consumer), 60)).value == b"second"
 
 
+@pytest.mark.parametrize("options", [{}, {"group": "g"}])
+async def test_a_consumer_without_its_topic_says_how_to_wait_for_it(options):
+    async with unhurried_node() as node:
+        bootstrap = write_address(*node.node.addresses.client)
+        async with pegel.AsyncClient(bootstrap) as client:
+            with pytest.raises(pegel.TopicNotFoundError, match=r"'late'.* wait_for_topic=True$"):
+                async with client.consumer("late", **options):
+                    pass
+
+
 @pytest.mark.parametrize("options", [{}, {"group": "g", "group_protocol": "classic"}])
 async def test_a_waiting_pattern_finds_its_first_topic_before_the_usual_look(options, monkeypatch):
     monkeypatch.setattr("pegel.consumer.topics._LOOK_AGAIN", 3600.0)

@@ -125,7 +125,7 @@ def test_an_error_in_a_serializer_is_raised_by_the_call() -> None:
         client.create_topic("t")
         with client.producer(value_serializer=to_json) as producer:
             for send in (producer.send, producer.send_soon):
-                with pytest.raises(TypeError, match="JSON cannot represent a set") as caught:
+                with pytest.raises(TypeError, match="JSON cannot represent the type set") as caught:
                     send("t", {1})
                 assert caught.value.__notes__ == ["while serializing a record for t"]
             with pytest.raises(ValueError, match="JSON") as refused:

@@ -12,6 +12,7 @@ from pegel.config import ConsumerOptions
 from pegel.consumer.fetching.positions import find_partitions
 from pegel.consumer.subscription import Subscription
 from pegel.consumer.topics import Topics, TopicWatch
+from pegel.errors import TopicNotFoundError
 from pegel.types import TopicPartition
 
 # Seconds between two looks for a topic that does not exist yet.
@@ -56,7 +57,12 @@ class Choice:
             await metadata.refresh(timeout=timeout)
             errors = metadata.view.topic_errors
             names = tuple(name for name in names if errors.get(name) not in NOT_THERE)
-        return await find_partitions(metadata, names, self._partitions, timeout)
+        try:
+            return await find_partitions(metadata, names, self._partitions, timeout)
+        except TopicNotFoundError as error:
+            if error._missing_topic in names and not self._waits_for_topics:
+                error.args = (f"{error}, or wait for it with wait_for_topic=True",)
+            raise
 
     def look_for_missing(self) -> None:
         """With ``wait_for_topic``, ask again soon for the topics that do not exist."""

@@ -169,12 +169,15 @@ def record_sizes(
     return sizes
 
 
-def as_column(column: Iterable[T]) -> Sequence[T]:
+def as_column(column: Iterable[T], name: str) -> Sequence[T]:
     """The column itself, or a list if it can be iterated over only once."""
     if isinstance(column, list | tuple):
         return column
     if isinstance(column, str | bytes | bytearray | Mapping) or not isinstance(column, Iterable):
-        raise TypeError(f"give a list or another iterable, not {type(column).__name__}")
+        raise TypeError(
+            f"give a list or another iterable, not {type(column).__name__}: {name} needs one item "
+            "for each record"
+        )
     return list(column)
 
 

@@ -125,8 +125,12 @@ class InterceptedProducer(Producer[K_contra, V_contra]):
     ) -> list[Intercepted[K_contra, V_contra]]:
         """Make records of the columns, and show them to the interceptors."""
         values, keys = self._read_columns(topic, given_values, given_keys)
-        headers = None if headers is None else as_column(headers)
-        times = timestamps if isinstance(timestamps, int | None) else as_column(timestamps)
+        headers = None if headers is None else as_column(headers, "headers")
+        times = (
+            timestamps
+            if isinstance(timestamps, int | None)
+            else as_column(timestamps, "timestamps")
+        )
         check_columns(values, keys, headers, times)
         columns = zip(
             values,

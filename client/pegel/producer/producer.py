@@ -379,13 +379,13 @@ class Producer(Generic[K_contra, V_contra]):
         transaction = self._transaction()
         if not values:
             return delivery
-        headers = None if headers is None else as_column(headers)
+        headers = None if headers is None else as_column(headers, "headers")
         if timestamps is None:
             timestamps = self._cluster.clock.wall_ms()
         elif isinstance(timestamps, int):
             check_timestamp(timestamps)
         else:
-            timestamps = as_column(timestamps)
+            timestamps = as_column(timestamps, "timestamps")
         check_columns(values, keys, headers, timestamps)
         converts = self._converts and not isinstance(values, Serialized)
         check = partial(self._checked, topic, values, keys, headers, timestamps, converts=converts)

@@ -136,14 +136,16 @@ class Serializers(Generic[K, V]):
             return self.read_unchanged(values, keys)
         _refuse_single(values, keys)
         values, keys = self.columns(topic, values, keys)
-        return Serialized(as_column(values)), None if keys is None else as_column(keys)
+        return Serialized(as_column(values, "values")), None if keys is None else as_column(
+            keys, "keys"
+        )
 
     def read_unchanged(
         self, values: Iterable[V | None], keys: Iterable[K | None] | None
     ) -> tuple[Sequence[Any], Sequence[Any] | None]:
         """Like ``read``, but serialize nothing."""
         _refuse_single(values, keys)
-        return as_column(values), None if keys is None else as_column(keys)
+        return as_column(values, "values"), None if keys is None else as_column(keys, "keys")
 
     def columns(
         self,

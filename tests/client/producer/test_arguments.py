@@ -114,6 +114,12 @@ async def test_values_that_are_no_list_are_refused(values: Any) -> None:
             await client.send_many("t", values)
 
 
+async def test_one_dict_of_headers_for_many_records_is_refused_by_name() -> None:
+    async with connected() as (_, client):
+        with pytest.raises(TypeError, match="not dict: headers needs one item for each record"):
+            await client.send_many("t", ["a", "b"], headers={"shop": "3"})
+
+
 @pytest.mark.parametrize(
     ("headers", "message"),
     [
