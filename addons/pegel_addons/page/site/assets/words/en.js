@@ -68,7 +68,7 @@ export const en = {
 
   "map": "All partitions, broker by broker",
   "map.more": ({ n }) => s(n, "more topic"),
-  "map.bad": ({ n }) => `${n.toLocaleString("en")} need attention`,
+  "map.bad": ({ n }) => `${n.toLocaleString("en")} ${n === 1 ? "needs" : "need"} attention`,
   "map.hint": "Each square is a replica. Select one to see its gauge.",
   "map.legend.leader": "leads",
   "map.legend.follower": "follows, in sync",
