@@ -197,6 +197,20 @@ def test_the_summary_ends_with_the_worst_loss_to_kafka_and_has_it_once(worst):
     assert BY_KEY[worst].title in rows[-1]
 
 
+def test_pegels_defaults_get_a_column_and_count_for_no_verdict():
+    rows = rows_of_one_round()
+    rows += [replace(row, target="defaults") for row in rows if row.target == "pegel"]
+    result = result_with()
+    result.runs[0].figures.update(values_of(rows, 1, [BY_KEY["start"], BY_KEY["memory"]]))
+    result.figures["memory"]["defaults"][0] = 500.0
+    page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result)
+    assert "| | Pegel | Pegel with `write.caching` | Apache Kafka | like for like," in page
+    assert "survives a power cut of all nodes | **yes** | no | no |" in page
+    assert "MB | 500 (500 to 500) | 50 (50 to 50) | 50 (50 to 50) | about equal |" in page
+    assert "acks=0, in MB/s | not measured | 1.0 (" in page
+    assert "loses 0" in page
+
+
 def test_only_a_clear_advantage_counts_as_a_win():
     result = result_with(
         start=([1.0], [2.0]),

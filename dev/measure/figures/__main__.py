@@ -7,15 +7,17 @@ import subprocess
 import sys
 import tempfile
 import time
+from dataclasses import replace
 from pathlib import Path
 
 import click
 from rich.console import Console
 
+from dev.measure.figures.catalogue import DEFAULTS
 from dev.measure.figures.machine import IN_MEMORY, LoadMeter, OtherLoad, file_system_of
 from dev.measure.figures.measuring import PARTS, Effort, measure
 from dev.measure.figures.publish import publish
-from dev.measure.figures.result import ROOT, IncompleteError, Result, Run, values_of
+from dev.measure.figures.result import PEGEL, ROOT, IncompleteError, Result, Run, values_of
 from dev.measure.figures.tables import table
 from dev.support.command import INTERRUPTED
 from pegel.errors import PegelError
@@ -40,7 +42,7 @@ _LOOKS_MAX = 10
 @click.option("--trial", is_flag=True, help="One short round without warm-up; publishes nothing.")
 @click.argument("parts", nargs=-1, type=click.Choice(list(PARTS)))
 def figures(trial: bool, parts: tuple[str, ...]) -> None:
-    """Measure Pegel and Apache Kafka in turns: the named parts, or all in about three hours.
+    """Measure Pegel and Apache Kafka in turns: the named parts, or all in about four hours.
 
     After each part, this writes docs/reference/performance.json, and from it the tables of the
     README and of the performance page. A part is not written if the machine was busy, if a record
@@ -90,8 +92,18 @@ def _measure_and_publish(name: str, *, trial: bool) -> None:
         raise click.ClickException(f"this part was not published, because {objection}")
     Result.read().with_run(run).write()
     if any(figure.workload == "failover" for figure in part.figures):
-        picture.write(report, str(_FAILOVER_PICTURE))
+        picture.write(_with_defaults_alone(report), str(_FAILOVER_PICTURE))
     publish()
+
+
+def _with_defaults_alone(report: Report) -> Report:
+    """Of the two clusters of Pegel, a picture shows the one that users get."""
+    rows = [
+        replace(row, target=PEGEL) if row.target == DEFAULTS else row
+        for row in report.rows
+        if row.target != PEGEL
+    ]
+    return replace(report, rows=rows)
 
 
 def _first_objection() -> str:

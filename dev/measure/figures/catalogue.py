@@ -10,7 +10,9 @@ ACKS = ("0", "1", "all")
 BATCH_BYTES = {"16 KB": 16_384, "1 MB": 1_000_000}
 ROUND_TRIP_MS = 20  # of the distant move, and between distant brokers
 # Who is compared: the names in the bench, and in the tables. Ours comes first.
-BROKERS = {"pegel": "Pegel", "kafka": "Apache Kafka"}
+BROKERS = {"pegel": "Pegel with `write.caching`", "kafka": "Apache Kafka"}
+# Some parts also measure Pegel with its defaults. No verdict counts it, because only it syncs.
+DEFAULTS = "defaults"
 CLIENTS = {"pegel": "Pegel's client", "librdkafka": "confluent-kafka", "aiokafka": "aiokafka"}
 DOINGS = {
     "send_soon": "writing without waiting",

@@ -15,6 +15,7 @@ from dev.measure.figures.catalogue import (
     APPLICATIONS,
     BATCH_BYTES,
     CLIENTS,
+    DEFAULTS,
     DISTANT,
     DOINGS,
     FIGURES,
@@ -26,7 +27,7 @@ from dev.measure.figures.catalogue import (
 from dev.measure.figures.history import REPLAYS, history, replays
 from dev.measure.figures.kafka_tools import kafka_tools
 from dev.measure.figures.memory import level_memory
-from dev.measure.figures.result import still_improve
+from dev.measure.figures.result import PEGEL, still_improve
 from pegel.errors import PegelError
 from pegel_bench.load.spec import LibraryLoad, ProbeLoad, ProduceLoad, records_in
 from pegel_bench.results.result import Report, Row
@@ -165,20 +166,21 @@ _PAIRS = replace(
     settings=_PROMPT_CLEANER,
     kafka_settings={**_BOTH.kafka_settings, **_PROMPT_CLEANER},
 )
-_APART = replace(_BOTH, delay_ms=ROUND_TRIP_MS / 2)
+_WITH_DEFAULTS = replace(_BOTH, no_sync=False, like_for_like=True)
+_APART = replace(_WITH_DEFAULTS, delay_ms=ROUND_TRIP_MS / 2)
 _WARM = "Kafka first repeated the loads until its JVMs had stopped compiling."
 _LEVEL = f"{_WARM} No measurement had to wait for the host to provide memory."
 _OTHER_APPLICATIONS = {name: load for name, load in APPLICATIONS.items() if name != "services"}
 PARTS = {
     "ack-modes": Part(
         _of("throughput", batches=["16 KB"]) + _of("latency"),
-        _BOTH,
+        _WITH_DEFAULTS,
         _ack_modes,
         _LEVEL,
     ),
     "services": Part(
         _of("application", load=["services", "synced"]) + _of("failover"),
-        _BOTH,
+        _WITH_DEFAULTS,
         _services,
         _WARM + " A flush of the disk took {flush_ms:.2f} ms.",
     ),
@@ -188,7 +190,7 @@ PARTS = {
         partial(applications, {"distant": DISTANT}),
         _WARM,
     ),
-    "footprint": Part(_of("footprint"), _BOTH, _footprint, "Both clusters were new."),
+    "footprint": Part(_of("footprint"), _WITH_DEFAULTS, _footprint, "All clusters were new."),
     "replays": Part(_of("history", load=REPLAYS), _PAIRS, replays, _WARM),
     "history": Part(
         tuple(figure for figure in _of("history") if figure.case["load"] not in REPLAYS),
@@ -198,7 +200,7 @@ PARTS = {
     ),
     "batches": Part(
         _of("throughput", batches=["1 MB"]) + _of("consume"),
-        _BOTH,
+        _WITH_DEFAULTS,
         _batches,
         _LEVEL,
     ),
@@ -288,6 +290,8 @@ def _clusters(plan: Plan, watcher: Watcher, interrupt: Interrupt) -> Iterator[li
     with contextlib.ExitStack() as stack:
         with interrupt.at_once():
             found = stack.enter_context(targets(plan, watcher.say))
+        if plan.like_for_like:
+            found[0].name, found[-1].name = DEFAULTS, PEGEL
         yield found
         if interrupt.asked:
             kill_own(found, watcher.say)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dev.measure.figures.catalogue import ACKS, BATCH_BYTES, write_key
-from dev.measure.figures.result import Result
-from pegel_bench.report.picture import CSS, NAMES
+from dev.measure.figures.catalogue import ACKS, BATCH_BYTES, DEFAULTS, write_key
+from dev.measure.figures.result import PEGEL, Result
+from pegel_bench.report.picture import CSS
 from pegel_bench.report.svg import WIDTH, Bar, bars
 from pegel_bench.results.result import summarize
 
 _HEIGHT = 260
+_NAMES = {PEGEL: "Pegel with write.caching", "kafka": "Apache Kafka", DEFAULTS: "Pegel"}
 _WHISKERS = (
     ".whisker{stroke:#1c2733;stroke-width:1.4}"
     "@media(prefers-color-scheme:dark){.whisker{stroke:#e6ecf1}}"
@@ -18,9 +19,11 @@ _WHISKERS = (
 def plot(result: Result) -> str:
     """A bar is the median of the rounds, and its whisker their range."""
     cases = [(size, acks) for size in BATCH_BYTES for acks in ACKS]
+    measured = [result.figures[write_key(*case)] for case in cases]
     series = [
-        (name, [_bar(result.figures[write_key(*case)][system]) for case in cases])
-        for system, name in NAMES.items()
+        (name, [_bar(rounds[system]) for rounds in measured])
+        for system, name in _NAMES.items()
+        if all(system in rounds for rounds in measured)
     ]
     lines = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {_HEIGHT}" role="img">',
@@ -28,8 +31,8 @@ def plot(result: Result) -> str:
         f"<style>{CSS}{_WHISKERS}</style>",
         bars([f"acks={acks}, {size}" for size, acks in cases], series, "MB/s"),
     ]
-    for number, name in enumerate(NAMES.values()):
-        x = 90 + 80 * number
+    for number, (name, _) in enumerate(series):
+        x = 90 + 200 * number
         lines.append(f'<rect class="c{number}" x="{x}" y="2" width="11" height="11"/>')
         lines.append(f'<text x="{x + 16}" y="12">{name}</text>')
     return "\n".join(lines) + "\n</svg>\n"

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
-from dev.measure.figures.catalogue import CLIENTS, FIGURES, Figure
+from dev.measure.figures.catalogue import CLIENTS, DEFAULTS, FIGURES, Figure
 from pegel_bench.results.result import Row
 from pegel_bench.run.rounds import is_improving
 
@@ -82,7 +82,9 @@ class Result:
 def values_of(rows: Sequence[Row], rounds: int, figures: Sequence[Figure] = FIGURES) -> Values:
     """Pick these figures from the rows of the bench. Raises IncompleteError."""
     return {
-        figure.key: {system: _rounds(figure, system, rows, rounds) for system in figure.systems}
+        figure.key: {
+            system: _rounds(figure, system, rows, rounds) for system in _systems(figure, rows)
+        }
         for figure in figures
     }
 
@@ -92,8 +94,13 @@ def still_improve(rows: Sequence[Row], rounds: int) -> bool:
     return any(
         improves(figure, _values(figure, _selected(figure, system, rows)[-rounds:]))
         for figure in FIGURES
-        for system in figure.systems
+        for system in _systems(figure, rows)
     )
+
+
+def _systems(figure: Figure, rows: Sequence[Row]) -> list[str]:
+    has_defaults = any(row.target == DEFAULTS for row in rows)
+    return [DEFAULTS, *figure.systems] if has_defaults else [*figure.systems]
 
 
 def improves(figure: Figure, values: Sequence[float]) -> bool:

@@ -11,6 +11,7 @@ from statistics import median, variance
 
 from dev.measure.figures.catalogue import (
     BROKERS,
+    DEFAULTS,
     FIGURES,
     LARGE_MOVE,
     SECTIONS,
@@ -32,6 +33,7 @@ _MEDIAN_ERROR = math.sqrt(math.pi / 2)
 _PAGE = "docs/reference/performance.md"  # as the README links to it
 _REBUILT_GB = 100
 _UNMEASURED = "No figures are published for this yet; `make figures` measures them."
+_DURABILITY = "| a write with acks=all survives a power cut of all nodes | **yes** | no | no | |"
 _INCLUDED = re.compile(r"(<!-- figures: ([\w-]+) -->\n).*?(<!-- end -->)", re.S)
 
 
@@ -64,10 +66,11 @@ def _summary(result: Result) -> str:
     fixed = [figure for figure in FIGURES if figure.is_headline]
     lost = [f for f in _measured(FIGURES, result) if f.systems is BROKERS and _loses(f, result)]
     if not lost:
-        return f"{table(fixed, result)}\n\n{tally(result)}"
+        return f"{table(fixed, result, with_durability=True)}\n\n{tally(result)}"
     worst = min(lost, key=lambda figure: advantage(figure, result))
     rows = [*(figure for figure in fixed if figure is not worst), worst]
-    return f"{table(rows, result)}\n\nThe last row is the worst loss to Kafka.\n{tally(result)}"
+    shown = table(rows, result, with_durability=True)
+    return f"{shown}\n\nThe last row is the worst loss to Kafka.\n{tally(result)}"
 
 
 def tally(result: Result) -> str:
@@ -125,7 +128,7 @@ def _measured(figures: Sequence[Figure], result: Result) -> list[Figure]:
 def _compared(figure: Figure, result: Result) -> tuple[list[float], list[float]]:
     """The rounds of Pegel, and those of the best other system."""
     rounds = result.figures[figure.key]
-    others = sorted((values for name, values in rounds.items() if name != PEGEL), key=median)
+    others = sorted((rounds[name] for name in figure.systems if name != PEGEL), key=median)
     return rounds[PEGEL], others[-1 if figure.more_is_better else 0]
 
 
@@ -151,16 +154,21 @@ def advantage(figure: Figure, result: Result) -> float:
     return ratio if figure.more_is_better else 1 / ratio
 
 
-def table(figures: Sequence[Figure], result: Result) -> str:
+def table(figures: Sequence[Figure], result: Result, *, with_durability: bool = False) -> str:
     """The figures must compare the same systems."""
     if not (figures := _measured(figures, result)):
         return _UNMEASURED
     systems = figures[0].systems
     verdict = "Pegel is" if systems is BROKERS else "beside the better one, Pegel's is"
+    if has_defaults := any(DEFAULTS in result.figures[figure.key] for figure in figures):
+        systems, verdict = {DEFAULTS: "Pegel", **systems}, "like for like, Pegel is"
     lines = [f"| | {' | '.join(systems.values())} | {verdict} |", "|---" * (len(systems) + 2) + "|"]
+    if has_defaults and with_durability:
+        lines.append(_DURABILITY)
     for figure in figures:
         rounds = result.figures[figure.key]
-        cells = [*(_cell(rounds[system]) for system in systems), _verdict(figure, result)]
+        cells = [_cell(rounds[name]) if name in rounds else "not measured" for name in systems]
+        cells.append(_verdict(figure, result))
         lines.append(f"| {figure.title}, in {figure.unit} | {' | '.join(cells)} |")
     return "\n".join(lines)
 
