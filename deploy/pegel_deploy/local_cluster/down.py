@@ -61,6 +61,8 @@ def down(data_dir: str) -> None:
         echo(f"stopped `pegel up`; its data stays in {shlex.quote(str(directory))}")
     else:
         echo(f"no `pegel up` is running in {directory}")
+    if separate:
+        fail("the cluster has not stopped completely, so do not delete its directory yet")
 
 
 def _stop(directory: Path) -> None:

@@ -44,3 +44,12 @@ def test_the_process_whose_id_is_in_the_file_is_left_alone(tmp_path, monkeypatch
 def test_a_wrong_folder_is_an_error(tmp_path):
     done = run(tmp_path / "typo")
     assert (done.exit_code, "--data-dir" in done.output) == (1, True)
+
+
+def test_a_node_that_keeps_running_is_an_error(tmp_path, monkeypatch):
+    """A script would otherwise go on to delete the node's files."""
+    monkeypatch.setattr(down, "NODES_WAIT", 0.0)
+    monkeypatch.setattr(down, "others", lambda directory: {"node-4": 1234})
+    (tmp_path / FILE).touch()
+    done = run(tmp_path)
+    assert (done.exit_code, "kill 1234 stops it" in done.output) == (1, True)

@@ -483,7 +483,7 @@ def restore(
                     done = await carry_out(
                         client, checked, timeout=timeout, limit=limit, on_progress=_shown(as_json)
                     )
-                except BaseException:  # also Ctrl-C
+                except Exception:
                     echo(_UNFINISHED, err=True)
                     raise
                 report_restored(done, checked.plan, as_json=as_json)
@@ -494,7 +494,7 @@ def restore(
         if checked.damaged:
             fail(damage_text(checked.damaged))
 
-    _run_with(store, work, "run the same command again to restore the backup")
+    _run_with(store, work, "run the same command again; unfinished topics may reject producers")
 
 
 @backup.command()
