@@ -154,7 +154,7 @@ def test_metrics_of_the_client_library_are_documented(cluster: LocalCluster) -> 
     page = get(cluster, 1, "/metrics")
     added = set(re.findall(r"^# TYPE ((?:process|python)_\S+)", page, re.MULTILINE))
     assert added
-    assert added == set(re.findall(r"^\| `((?:process|python)_\w+)`", document(), re.MULTILINE))
+    assert added == set(re.findall(r"`((?:process|python)_\w*[a-z])`", document()))
 
 
 async def test_errors_are_counted_by_name(cluster: LocalCluster) -> None:
