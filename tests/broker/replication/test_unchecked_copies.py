@@ -54,9 +54,12 @@ def _all_in_files(monkeypatch):
 def unchecked(monkeypatch):
     """The sizes of the slices that leaders have left unchecked."""
     sizes, leave = [], FileSlice.leave_unchecked
-    monkeypatch.setattr(
-        FileSlice, "leave_unchecked", lambda stored: (sizes.append(len(stored)), leave(stored))
-    )
+
+    def noted(stored):
+        sizes.append(len(stored))
+        leave(stored)
+
+    monkeypatch.setattr(FileSlice, "leave_unchecked", noted)
     return sizes
 
 
