@@ -264,7 +264,8 @@ class ClientTarget:
         for future in self.futures:
             if future.done() and not future.cancelled():
                 future.exception()  # examined; ``check`` looks at those of the latest connection
-        self.connection = Connection("broker", 9092, "fuzz", 16 << 20)
+        self.connection = Connection("broker", 9092, "fuzz")
+        self.connection._wire.max_frame_bytes = 16 << 20
         self.transport = MemoryTransport(self.connection._wire)
         self.connection._wire.connection_made(self.transport)
         self.futures = []

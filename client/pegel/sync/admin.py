@@ -36,7 +36,9 @@ from pegel.admin.types import (
     UserDescription,
 )
 from pegel.cluster.list_offsets import OffsetAndTime
-from pegel.security.acl.rules import Rule
+from pegel.security.acl.rules import (
+    Rule,
+)
 from pegel.security.scram import MIN_ITERATIONS
 from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal

@@ -15,7 +15,14 @@ from pegel.sync.forgotten import ConsumerWatch
 from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal
 from pegel.sync.reentry import held_check, reentry_error
-from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, K, TopicPartition, V
+from pegel.types import (
+    CommittedOffset,
+    ConsumerBatch,
+    ConsumerRecord,
+    K,
+    TopicPartition,
+    V,
+)
 
 Offsets = (
     Mapping[TopicPartition, int | CommittedOffset] | Mapping[tuple[str, int], int | CommittedOffset]

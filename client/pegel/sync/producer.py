@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import (
+    Iterable,
+)
 from datetime import datetime
 from types import TracebackType
 from typing import Any, Generic
 
 from pegel.arguments.checks import created_by
-from pegel.producer.batch import OnDelivery
+from pegel.producer.batch import (
+    OnDelivery,
+)
 from pegel.producer.producer import Producer as AsyncProducer
 from pegel.sync.consumer import Consumer
 from pegel.sync.iterables import collected

@@ -2,9 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import (
+    Iterable,
+    Iterator,
+    Mapping,
+)
 
-from pegel.locks.entries import Expected, StateChange, StateEntry, StateSnapshot
+from pegel.locks.entries import (
+    Expected,
+    StateChange,
+    StateEntry,
+    StateSnapshot,
+)
 from pegel.locks.state import State as AsyncState
 from pegel.sync.iterables import collected
 from pegel.sync.locks.ownership import Ownership
