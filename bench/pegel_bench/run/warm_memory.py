@@ -13,19 +13,26 @@ from __future__ import annotations
 
 import contextlib
 import os
-import sys
 import tempfile
 import threading
-import time
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 _STEP_BYTES = 8 << 20
 _LOOK_SECONDS = 0.02
-# A probe needs more pages than the end of an earlier process may have freed just now.
-_PROBE_BYTES = 512 << 20
-_TIMED_STEPS = 4
-# Memory counts as returned if new pages take this many times as long as those that were just freed.
-_SLOWER = 3.0
+# Smaller measurements are too short to be compared anyway.
+_HELD_BYTES_MIN = 512 << 20
+# Linux reports free blocks of this order to the host. Without a driver for that, the value is 11
+# or more in earlier versions, and -1 in later ones, which may be printed as an unsigned number.
+_REPORTING_ORDER = Path("/sys/module/page_reporting/parameters/page_reporting_order")
+_ORDER_MAX = 10
+
+
+def returns_free_memory() -> bool:
+    try:
+        return 0 <= int(_REPORTING_ORDER.read_text()) <= _ORDER_MAX
+    except OSError:
+        return False
 
 
 def free_memory_bytes() -> int:
@@ -49,23 +56,6 @@ class HeldPages:
     def free(self) -> None:
         self.held -= _STEP_BYTES
         os.posix_fadvise(self._file, self.held, 0, os.POSIX_FADV_DONTNEED)
-
-
-def are_new_pages_slow(pages: HeldPages, now: Callable[[], float] = time.thread_time) -> bool:
-    """Compare the time for taking pages that have long been free with that for taking them anew."""
-
-    def timed() -> float:
-        began = now()
-        for _ in range(_TIMED_STEPS):
-            pages.take()
-        return now() - began
-
-    while pages.held < _PROBE_BYTES - _TIMED_STEPS * _STEP_BYTES:
-        pages.take()
-    new = timed()
-    for _ in range(_TIMED_STEPS):
-        pages.free()
-    return new > _SLOWER * timed()
 
 
 def balance(pages: HeldPages, level: int, free_bytes: Callable[[], int]) -> int:
@@ -115,20 +105,16 @@ class WarmMemory:
 def warm_memory(size: int, say: Callable[[str], None]) -> Iterator[WarmMemory]:
     """Prepare for measurements that each add up to ``size`` bytes to the page cache.
 
-    At most half of the free memory is held, and none if new pages are as quick as others.
+    At most half of the free memory is held, and none if the machine keeps its free memory.
     """
     with contextlib.ExitStack() as stack:
         pages = None
-        size = min(size, free_memory_bytes() // 2) if sys.platform == "linux" else 0
-        if size >= _PROBE_BYTES:
+        size = min(size, free_memory_bytes() // 2) if returns_free_memory() else 0
+        if size >= _HELD_BYTES_MIN:
             with contextlib.suppress(OSError):  # A limit on the size of files, for example.
-                probed = HeldPages(stack, size)
-                if are_new_pages_slow(probed):
-                    pages = probed
-                    say(
-                        "this virtual machine is slow to provide memory that was free, so the "
-                        f"bench first takes {size / 1e9:.1f} GB for the brokers' page cache"
-                    )
-        if pages is None:
-            stack.close()
+                pages = HeldPages(stack, size)
+                say(
+                    "this virtual machine is slow to provide memory that was free, so the "
+                    f"bench first takes {size / 1e9:.1f} GB for the brokers' page cache"
+                )
         yield stack.enter_context(contextlib.closing(WarmMemory(pages)))

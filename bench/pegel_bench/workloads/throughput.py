@@ -11,8 +11,8 @@ from pegel_bench.run.bench import Bench
 from pegel_bench.run.warm_memory import warm_memory
 
 ACKS = {"0": 0, "1": 1, "all": -1}
-# Generous rates for the brokers of one small machine.
-_BYTES_PER_SECOND, _BATCHES_PER_SECOND = 500_000_000, 15_000
+# Generous rates at which the leaders of one small machine accept records.
+_BYTES_PER_SECOND, _BATCHES_PER_SECOND = 700_000_000, 15_000
 
 
 def throughput(
