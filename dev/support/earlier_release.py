@@ -12,7 +12,7 @@ from dev.support.tiers import marked
 from pegel_bench.chaos.releases import COMMITS, PACKAGES, Release
 
 _NAMES = list(COMMITS)[list(COMMITS).index("0.2.0.dev2") :]
-# The releases that have `pegel deploy`, as the cases of a test.
+# Test parameters: each release that has `pegel deploy`. Only the first and the last one run in CI.
 WITH_DEPLOY = marked(_NAMES, pytest.mark.nightly, except_for=[_NAMES[0], _NAMES[-1]])
 
 

@@ -20,7 +20,7 @@ from pathlib import Path
 
 _STEP_BYTES = 8 << 20
 _LOOK_SECONDS = 0.02
-# Smaller measurements are too short to be compared anyway.
+# A measurement that writes less than this is too short for a comparison, so nothing is held for it.
 _HELD_BYTES_MIN = 512 << 20
 # Linux reports free blocks of this order to the host. Without a driver for that, the value is 11
 # or more in earlier versions, and -1 in later ones, which may be printed as an unsigned number.
@@ -59,7 +59,7 @@ class HeldPages:
 
 
 def balance(pages: HeldPages, level: int, free_bytes: Callable[[], int]) -> int:
-    """Free or take pages until the free memory is at ``level``; return the level for next time."""
+    """Free or take pages until ``level`` bytes are free. Return ``level`` for the next call."""
     while pages.held and free_bytes() < level - _STEP_BYTES:
         pages.free()
     while pages.held < pages.size and free_bytes() > level + _STEP_BYTES:

@@ -67,7 +67,7 @@ class LargeResponse:
         self._taken = 0  # sent of the first piece, if that is a slice
         self._unsent: Buffer | None = None  # read from a file, but not sent yet
         self._piece: memoryview | None = None  # borrowed buffer for the current write
-        self._bytes_to_copy = 0  # through the transport, before the next direct send
+        self._bytes_to_copy = 0  # bytes to write normally before sendfile is tried again
         self._now = now
         self._batches_left = TURN_BATCHES  # to check before the next pause
         self._has_made_chunk = False  # in this turn; making one is enough work for a turn

@@ -171,7 +171,7 @@ class FetchPlan:
         self.allow_follower = allow_follower
         # Whether a follower that has led keeps a consumer that has read all of its records.
         self.may_stay_on_former_leader = may_stay_on_former_leader
-        # Whether a follower offers to find the damage in batches that come from a file.
+        # Whether the follower checks batches itself, so that the leader may send them unchecked.
         self.takes_unchecked = takes_unchecked
 
 

@@ -169,7 +169,10 @@ def _synonym(key: ConfigKey) -> str:
 
 
 def _group_limits() -> list[tuple[ConfigKey, ConfigKey]]:
-    """For ``share.x``, the broker settings ``group.share.min.x`` and ``group.share.max.x``."""
+    """Return the pairs of broker settings that give a group setting its minimum and maximum.
+
+    For the group setting ``share.x``, they are ``group.share.min.x`` and ``group.share.max.x``.
+    """
     pairs = []
     for key in _named(GROUP_CONFIGS.values(), Effect.WORKS):
         kind, _, rest = key.name.partition(".")

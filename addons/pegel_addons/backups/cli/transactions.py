@@ -40,7 +40,7 @@ class Tail:
         self.end = min(self.stable, self.after)
 
     def on_plain(self, next_offset: int) -> None:
-        """Move the end past a batch that is in no transaction, or past deleted offsets."""
+        """Advance ``end`` past a batch outside any transaction, or past a gap in the offsets."""
         self.end = next_offset
 
     def on_transactional(self, producer_id: int, offset: int) -> None:

@@ -85,7 +85,7 @@ class QueueWorkers:
         await asyncio.gather(*(self._work(Random(f"{self._seed}-{n}")) for n in range(WORKERS)))
 
     async def _work(self, random: Random) -> None:
-        """Each life ends in the middle of a job, which others get then."""
+        """Run one worker after another. Each stops during a job, so that another gets the job."""
         while True:
             with contextlib.suppress(PegelError, TimeoutError):
                 async with (

@@ -90,7 +90,7 @@ class FileSlice:
         return self.fill_nowait(start, byte) and self.fill_nowait(self._size - 1, byte)
 
     def send(self, start: int, to: Descriptor, done: Callable[[int], None]) -> None:
-        """Queue the rest for the socket, which is then closed. ``done`` gets the bytes sent.
+        """Send the slice from ``start`` on, then close ``to``. ``done`` gets the number of bytes.
 
         A thread does that, because sendfile may wait for the device or for a write to the file.
         """

@@ -35,7 +35,7 @@ CLOCK_OFF_MS = 1_000
 _CHECK_DISK = "check its disk, and the kernel's log on its host (journalctl -k)"
 _CHECK_PROCESS = "check that it is running; if it is, it hangs, is overloaded or cut off"
 _CHECK_HOST = "check its disk, processors and network; it returns by itself once it is steady"
-# Why a broker is fenced, by the controller's keywords, and what helps.
+# For each reason why the controller fences a broker: the words for the problem, and the remedy.
 _GONE: dict[str, tuple[str, str]] = {
     Reason.KILLED: ("is down: its process is not running", "start it again"),
     Reason.SHUTDOWN: ("is down: it was shut down", "start it again"),
