@@ -172,7 +172,7 @@ class _Link(asyncio.Transport, asyncio.Protocol):
             self._below.resume_reading()
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        return True if name == "is_layered" else self._below.get_extra_info(name, default)
+        return self._below.get_extra_info(name, default)
 
     def get_write_buffer_size(self) -> int:
         return self._below.get_write_buffer_size() + sum(len(data) for _, data in self._sent)

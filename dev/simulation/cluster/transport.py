@@ -386,8 +386,6 @@ class SimTransport(asyncio.Transport):
             return self._peer_name
         if name == "sockname":
             return (self.host, 0)
-        if name == "is_layered":
-            return True
         if name == "socket" and self._socket is not None:
             return self._socket
         return default

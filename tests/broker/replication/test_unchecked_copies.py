@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import socket
-import ssl
+from concurrent.futures import ThreadPoolExecutor
 from random import Random
 from unittest.mock import Mock
 
@@ -193,14 +193,25 @@ async def test_bytes_that_change_on_their_way_are_fetched_again(unchecked, monke
     assert len(unchecked) > 1
 
 
-def test_an_encrypted_connection_has_no_socket_to_write_to():
-    with socket.socket() as plain:
-        below = Mock(get_extra_info={"socket": plain}.get)
-        duplicate_socket(below).close()
-        encrypted = Mock(_below=below, _tls=Mock(ssl.SSLObject))
-        encrypted.get_extra_info = lambda name: EncryptedTransport.get_extra_info(encrypted, name)
-        assert encrypted.get_extra_info("socket") is plain
-        assert duplicate_socket(encrypted) is None
+@pytest.mark.parametrize("new_loop", [asyncio.SelectorEventLoop, uvloop.new_event_loop])
+def test_only_the_loop_s_own_transport_has_a_socket_to_write_to(new_loop):
+    async def connect(address):
+        plain, _ = await asyncio.get_running_loop().create_connection(asyncio.Protocol, *address)
+        duplicate_socket(plain).close()
+        layered = Mock(EncryptedTransport, get_extra_info=plain.get_extra_info)
+        assert duplicate_socket(layered) is None
+        plain.close()
+
+    with (
+        socket.create_server(("127.0.0.1", 0)) as server,
+        ThreadPoolExecutor() as thread,  # The test's own thread may have an event loop.
+    ):
+        thread.submit(_run, new_loop, connect(server.getsockname())).result()
+
+
+def _run(new_loop, main):
+    with asyncio.Runner(loop_factory=new_loop) as runner:
+        runner.run(main)
 
 
 def test_a_real_file_sends_what_the_socket_takes(tmp_path):

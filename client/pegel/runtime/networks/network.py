@@ -18,7 +18,7 @@ from weakref import WeakValueDictionary
 from pegel.runtime.networks.free_ports import HOST
 from pegel.runtime.networks.happy_eyeballs import Address, first_to_connect, in_turn
 from pegel.runtime.networks.name_lookup import look_up, look_up_blocking
-from pegel.text.parsing.addresses import is_everywhere, write_address
+from pegel.text.parsing.addresses import is_everywhere, is_loopback, write_address
 
 _log = logging.getLogger("pegel.network")
 
@@ -75,6 +75,10 @@ def unacknowledged_bytes(transport: asyncio.WriteTransport) -> int:
     return waiting
 
 
+# The classes of uvloop and of asyncio, neither of which exports them.
+_PLAIN_TRANSPORTS = "TCPTransport", "_SelectorSocketTransport"
+
+
 class Descriptor(Protocol):
     """An open socket, for system calls that take its number."""
 
@@ -86,10 +90,11 @@ class Descriptor(Protocol):
 def duplicate_socket(transport: asyncio.BaseTransport) -> Descriptor | None:
     """Return a copy of the socket, to which a thread may write while the transport does not.
 
-    Returns None if the transport encrypts or delays its data, or if no descriptor is free.
+    Returns None unless the transport is the event loop's own, because any other may encrypt or
+    delay its data. Also returns None if no descriptor is free.
     """
     connected = transport.get_extra_info("socket")
-    if connected is None or transport.get_extra_info("is_layered"):
+    if connected is None or type(transport).__name__ not in _PLAIN_TRANSPORTS:
         return None
     try:
         duplicate: Descriptor = connected.dup()
@@ -444,11 +449,24 @@ def _listen(family: int, address: tuple[object, ...]) -> socket.socket:
             listening.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
         listening.bind(address)
         _set_options(listening)  # on Linux, accepted connections inherit them
+        if is_loopback(str(address[0])):
+            _send_without_pacing(listening)
         listening.listen(_BACKLOG)
     except BaseException:
         listening.close()
         raise
     return listening
+
+
+def _send_without_pacing(listening: socket.socket) -> None:
+    """Choose Reno, the congestion control that Linux lets any program use.
+
+    If the system's default is BBR, timers would space out the packets. Over loopback they protect
+    no network, and cost about a tenth of a busy broker's processor time.
+    """
+    if sys.platform == "linux":
+        with suppress(OSError):  # Sandboxes may not provide the option.
+            listening.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"reno")
 
 
 def _set_options(sock: socket.socket) -> None:

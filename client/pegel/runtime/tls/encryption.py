@@ -292,9 +292,7 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
         self._fills_buffers = isinstance(protocol, asyncio.BufferedProtocol)
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        """As the lower transport, plus ``ssl_object``, ``claims_to_be_node`` and ``is_layered``."""
-        if name == "is_layered":
-            return True
+        """As the lower transport, plus ``ssl_object`` and ``claims_to_be_node``."""
         if name == "claims_to_be_node":
             return self._claims_to_be_node
         if name == "ssl_object":

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import socket
+import sys
 from collections import Counter
 from collections.abc import Callable
 from contextlib import ExitStack, closing
@@ -50,6 +51,28 @@ async def test_both_ends_detect_a_host_that_lost_power(
             sock.detach()  # it belongs to the transport
         transport.close()
     listener.close()
+
+
+def _congestion_control(sock):
+    return sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, 16).rstrip(b"\0")
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has the option")
+@pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0"])
+async def test_only_a_listener_on_loopback_replaces_the_system_s_congestion_control(host):
+    accepted = asyncio.get_running_loop().create_future()
+
+    class Server(asyncio.Protocol):
+        def connection_made(self, transport):
+            accepted.set_result(_congestion_control(transport.get_extra_info("socket")))
+            transport.close()
+
+    with (
+        closing(await RealNetwork().listen(Server, host, 0)) as listener,
+        socket.create_connection(("127.0.0.1", listener.address[1])) as client,
+    ):
+        default = _congestion_control(client)
+        assert await accepted == (b"reno" if host == "127.0.0.1" else default)
 
 
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
