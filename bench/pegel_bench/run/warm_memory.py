@@ -18,6 +18,8 @@ import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+from pegel.runtime.scheduling.callbacks import ignore
+
 _STEP_BYTES = 8 << 20
 _LOOK_SECONDS = 0.02
 # A measurement that writes less than this is too short for a comparison, so nothing is held for it.
@@ -68,22 +70,20 @@ def balance(pages: HeldPages, level: int, free_bytes: Callable[[], int]) -> int:
 
 
 class WarmMemory:
-    """Balances the pages in a thread. Without ``pages``, nothing is done."""
+    """Balances the pages in a thread."""
 
-    def __init__(self, pages: HeldPages | None = None) -> None:
+    def __init__(self, pages: HeldPages, is_interrupted: Callable[[], bool]) -> None:
         self._pages = pages
+        self._is_interrupted = is_interrupted
         self._level = 0
         self._lock = threading.Lock()
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._run, name="warm memory", daemon=True)
 
-    def fill(self, is_interrupted: Callable[[], bool] = lambda: False) -> None:
-        """Call this before each measurement. It takes seconds if the pages are new."""
-        if self._pages is None:
-            return
+    def fill(self) -> None:
         with self._lock:
             self._pages.held = 0  # The kernel may have taken some back.
-            while self._pages.held < self._pages.size and not is_interrupted():
+            while self._pages.held < self._pages.size and not self._is_interrupted():
                 self._pages.take()
             self._level = free_memory_bytes()
         if not self._thread.is_alive():
@@ -95,26 +95,30 @@ class WarmMemory:
             self._thread.join()
 
     def _run(self) -> None:
-        assert self._pages is not None
         while not self._stopped.wait(_LOOK_SECONDS):
             with self._lock:
                 self._level = balance(self._pages, self._level, free_memory_bytes)
 
 
 @contextlib.contextmanager
-def warm_memory(size: int, say: Callable[[str], None]) -> Iterator[WarmMemory]:
+def warm_memory(
+    size: int, say: Callable[[str], None], is_interrupted: Callable[[], bool] = lambda: False
+) -> Iterator[Callable[[], None]]:
     """Prepare for measurements that each add up to ``size`` bytes to the page cache.
 
+    Yields a function to call before each measurement. It takes seconds if the pages are new.
     At most half of the free memory is held, and none if the machine keeps its free memory.
     """
     with contextlib.ExitStack() as stack:
-        pages = None
+        fill: Callable[[], None] = ignore
         size = min(size, free_memory_bytes() // 2) if returns_free_memory() else 0
         if size >= _HELD_BYTES_MIN:
             with contextlib.suppress(OSError):  # A limit on the size of files, for example.
-                pages = HeldPages(stack, size)
+                memory = WarmMemory(HeldPages(stack, size), is_interrupted)
+                stack.callback(memory.close)
+                fill = memory.fill
                 say(
                     "this virtual machine is slow to provide memory that was free, so the "
                     f"bench first takes {size / 1e9:.1f} GB for the brokers' page cache"
                 )
-        yield stack.enter_context(contextlib.closing(WarmMemory(pages)))
+        yield fill

@@ -29,13 +29,14 @@ def throughput(
         )
         bench.warm(target, first)
     cases = [*product(drivers, partitions, acks)]
-    with warm_memory(_cached_bytes(bench, spec), bench.watcher.say) as memory:
+    size = _cached_bytes(bench, spec)
+    with warm_memory(size, bench.watcher.say, lambda: bench.interrupt.asked) as fill_memory:
         for number, target, (driver, count, mode) in bench.turns(cases):
             case: dict[str, object] = {"acks": mode, "partitions": count}
             if len(drivers) > 1:
                 case["client"] = driver
             load = replace(spec, partitions=count, acks=ACKS[mode], driver=driver)
-            memory.fill(lambda: bench.interrupt.asked)
+            fill_memory()
             bench.run(target, load, case, "throughput", number)
 
 

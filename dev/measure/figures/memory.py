@@ -17,6 +17,6 @@ _WRITTEN_BYTES = 2_000_000_000
 def level_memory() -> Iterator[None]:
     """Write back what earlier loads left in the page cache, and keep quick pages at hand."""
     os.sync()
-    with warm_memory(_WRITTEN_BYTES, ignore) as memory:
-        memory.fill()
+    with warm_memory(_WRITTEN_BYTES, ignore) as fill_memory:
+        fill_memory()
         yield

@@ -1,6 +1,7 @@
 """The pages that the bench holds for the brokers, where new pages are slow."""
 
 import contextlib
+import threading
 from unittest.mock import Mock
 
 import pytest
@@ -67,7 +68,7 @@ def test_memory_is_held_only_where_it_helps(size, free, is_slow, held, monkeypat
     monkeypatch.setattr(HeldPages, "free", Mock())
     taken, take, say = [], HeldPages.take, Mock()
     monkeypatch.setattr(HeldPages, "take", lambda pages: taken.append(take(pages)))
-    with warm_memory(size * STEP, say) as memory:
-        memory.fill()
+    with warm_memory(size * STEP, say) as fill:
+        fill()
     assert (len(taken), say.called) == (held, held > 0)
-    assert not memory._thread.is_alive()
+    assert "warm memory" not in {thread.name for thread in threading.enumerate()}
