@@ -138,7 +138,8 @@ class FetchReader:
     def _diverges(self, item: FetchItem, log: LogState, result: PartitionFetchResult) -> bool:
         """Return whether the fetcher's log diverges from this log (KIP-595).
 
-        If the logs diverge, ``result`` gets the point of divergence or an error.
+        If the logs diverge, ``result`` gets the point of divergence or an error. Otherwise it may
+        get its ``predictable_end``.
         """
         if item.last_fetched_epoch < 0:
             return False
@@ -148,6 +149,8 @@ class FetchReader:
         elif epoch < item.last_fetched_epoch or end_offset < item.fetch_offset:
             result.diverging = epoch, end_offset
         else:
+            if self.plan.takes_unchecked and not log.has_gaps:
+                result.predictable_end = end_offset
             return False
         self.urgent = True
         return True
@@ -322,10 +325,6 @@ class FollowerReader(FetchReader):
             return result
         in_sync = follower in core.state.isr
         if item.fetch_offset != log.log_end_offset:
-            if self.plan.takes_unchecked and item.last_fetched_epoch >= 0 and not log.has_gaps:
-                _, result.predictable_end = replica.log.end_offset_for_epoch(
-                    item.last_fetched_epoch
-                )
             if item.max_bytes == NO_ROOM_BYTES == self.plan.max_bytes:
                 # The follower's disk is full, so send no records. Do an empty read anyway, because
                 # it returns an error if the follower's fetch offset has been deleted here.
