@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from functools import partial
 from typing import Any, Final
 
@@ -28,6 +28,7 @@ from pegel_broker.network.accounting import ResponseSlot
 from pegel_broker.network.channel import Channel, Pause
 from pegel_broker.network.login import Login
 from pegel_broker.network.responses import ResponseQueue
+from pegel_broker.replication.results import ACKS_ALL
 from pegel_broker.security.errors import CloseConnectionError
 
 _log = logging.getLogger("pegel.broker")
@@ -38,6 +39,10 @@ OWN_TURN_BYTES: Final = 40 << 10
 # At most this many requests wait for that turn, and further ones are handled at once. Decoding is
 # quicker than handling, so a burst would pile up, with megabytes of objects for each request.
 MAX_POSTPONED = 8
+# Once a producer with acks=0 or 1 has sent this many bytes, they are written before more are read.
+# In a longer queue, records leave the processor's caches, and this broker's own copying waits
+# behind them. With acks=all, the followers set the pace, and larger writes need fewer syncs.
+READ_AHEAD_BYTES = 1 << 20
 
 _API_VERSIONS: Final = int(ApiKey.API_VERSIONS)
 _PRODUCE: Final = int(ApiKey.PRODUCE)
@@ -61,6 +66,7 @@ class RequestReader:
         # Who sent the last request.
         self._client_id: str | None = None
         self._principal = ANONYMOUS
+        self._read_ahead = 0  # see ``READ_AHEAD_BYTES``
 
     def on_frame(self, frame: memoryview) -> None:
         size, started = len(frame), self._now()
@@ -229,6 +235,22 @@ class RequestReader:
         channel, replicas = self._channel, self._broker.replicas
         peer = "" if message.transactional_id else channel.peer
         resume = partial(channel.release_request, size)
-        is_held_up = replicas.logs.is_behind and replicas.await_room(message, resume)
-        if is_held_up or replicas.validation_queue.await_room(peer, resume):
+        is_held_up = replicas.logs.is_behind and any(
+            log.await_room(resume) for log in replicas.logs_of(message)
+        )
+        if (
+            is_held_up
+            or replicas.validation_queue.await_room(peer, resume)
+            or (message.acks != ACKS_ALL and self._await_written(message, size, resume))
+        ):
             channel.hold_request(size)
+
+    def _await_written(
+        self, message: ProduceRequest, size: int, resume: Callable[[], None]
+    ) -> bool:
+        """Count the request towards ``READ_AHEAD_BYTES``; True if ``resume`` is registered."""
+        self._read_ahead += size
+        if self._read_ahead < READ_AHEAD_BYTES:
+            return False
+        self._read_ahead = 0
+        return any(log.await_written(resume) for log in self._broker.replicas.logs_of(message))
