@@ -29,8 +29,9 @@ _aborted: Final = Struct(">qq").pack
 # A tagged field has its tag, its size, and a struct that ends with no tagged fields of its own.
 _diverging_epoch: Final = Struct(">BBiqx").pack
 _current_leader: Final = Struct(">BBiix").pack
-# The number of tagged fields, and ``is_unchecked`` with its tag, size and value.
-_ONLY_UNCHECKED: Final = bytes([1, *unsigned_varint(FIRST_OWN_TAG), 1, True])
+# These flags of ``PartitionData``, each with its tag, size and value.
+_UNCHECKED: Final = bytes([*unsigned_varint(FIRST_OWN_TAG), 1, True])
+_UNAWAITED: Final = bytes([*unsigned_varint(FIRST_OWN_TAG + 1), 1, True])
 # The schema has a field for the current leader from version 12 on, but one for its address only
 # from this version on (KIP-951). kafka-python stops reading if it cannot find a named leader.
 _NAMES_LEADER: Final = 16
@@ -164,15 +165,18 @@ class FetchedTopics:
     def _after_records(self, result: PartitionFetchResult) -> bytes:
         if self._version < FLEXIBLE:
             return b""
-        if result.is_unchecked:
-            return _ONLY_UNCHECKED
-        if result.diverging is None and result.leader_id < 0:
+        has_flags = result.is_unchecked or result.is_unawaited
+        if result.diverging is None and result.leader_id < 0 and not has_flags:
             return b"\0"
         tagged = []
         if result.diverging is not None:
             tagged.append(_diverging_epoch(0, 13, *result.diverging))
         if result.leader_id >= 0 and self._version >= _NAMES_LEADER:
             tagged.append(_current_leader(1, 9, result.leader_id, result.leader_epoch))
+        if result.is_unchecked:
+            tagged.append(_UNCHECKED)
+        if result.is_unawaited:
+            tagged.append(_UNAWAITED)
         return bytes([len(tagged)]) + b"".join(tagged)
 
 

@@ -196,6 +196,7 @@ class PartitionFetchResult:
         "error",
         "find_aborted",
         "high_watermark",
+        "is_unawaited",
         "is_unchecked",
         "last_stable_offset",
         "layout",
@@ -243,6 +244,7 @@ class PartitionFetchResult:
         self.layout = -1
         self.predictable_end = -1
         self.is_unchecked = False
+        self.is_unawaited = False  # see ``PartitionData``
 
     def take(self, found: ReadResult) -> None:
         """Fill in the records that were read."""

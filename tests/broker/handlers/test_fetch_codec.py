@@ -37,7 +37,7 @@ KNOWN_FIELDS = {
     f.FetchableTopicResponse: "topic topic_id partitions",
     f.PartitionData: "partition_index error_code high_watermark last_stable_offset "
     "log_start_offset diverging_epoch current_leader snapshot_id aborted_transactions "
-    "preferred_read_replica records is_unchecked",
+    "preferred_read_replica records is_unchecked is_unawaited",
     f.EpochEndOffset: "epoch end_offset",
     f.LeaderIdAndEpoch: "leader_id leader_epoch",
     f.AbortedTransaction: "producer_id first_offset",
@@ -143,6 +143,7 @@ def random_partition(rng, number, version, committed):
             data.records = result.records = [rng.randbytes(rng.choice([1, 2000])) for _ in "ab"]
             result.size = sum(map(len, result.records))
             data.is_unchecked = result.is_unchecked = version >= 12 and rng.random() < 0.5
+            data.is_unawaited = result.is_unawaited = version >= 12 and rng.random() < 0.5
             if committed and rng.random() < 0.5:
                 result.aborted = [(7, 8)] * 2
                 data.aborted_transactions = [

@@ -345,6 +345,7 @@ class FollowerReader(FetchReader):
                 self._add_throttled(number, item, replica.log, result)
             if result.error:
                 return result
+            result.is_unawaited = not (replica.is_last_write_awaited or replica.is_awaited)
         if item.fetch_offset < core.state.followers[follower].log_end_offset:
             self.regressed.append(replica)
         self._acknowledge(item, replica, in_sync=in_sync)

@@ -128,6 +128,8 @@ class PartitionData(Struct):
     # The leader has sent its file as it is. Unless that is damaged, the batches are whole, and
     # continue the follower's log without a gap and in the same leader epoch.
     is_unchecked: bool = boolean("12+", tag=FIRST_OWN_TAG)
+    # No producer or consumer waits for these records, so the follower may put off their sync.
+    is_unawaited: bool = boolean("12+", tag=FIRST_OWN_TAG + 1)
 
 
 class FetchableTopicResponse(Struct):

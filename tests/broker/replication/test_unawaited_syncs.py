@@ -1,0 +1,79 @@
+"""Replicas put off the syncs of records that nobody waits for, and of no others."""
+
+import pytest
+
+from dev.support.logs import NOW, TOPIC_ID, Harness, batch, drain, settle
+from dev.support.replicas import Replicas
+from dev.support.waiting import until
+from pegel_broker.log.journal import journal
+from pegel_broker.log.state import SyncUrgency
+
+SMALL, LARGE = 100, 300_000
+
+
+@pytest.fixture
+def never_late(monkeypatch):
+    monkeypatch.setattr(journal, "LATE_SECONDS", 3600.0)
+
+
+async def _written(replicas, size, acks):
+    """Write one batch, and return the follower's log once that has written the batch too."""
+    assert not (await replicas.produce(1, bytes(size), acks=acks)).error
+    leader, follower = (replicas.members[broker].log for broker in (1, 2))
+    await until(lambda: follower.state.written_offset == leader.log_end_offset)
+    return follower
+
+
+async def _start(replicas):
+    replicas.create(1, 2)
+    replicas.elect(1)
+    replicas.tell()
+    await _written(replicas, SMALL, -1)
+
+
+@pytest.mark.usefixtures("never_late")
+@pytest.mark.parametrize(("size", "acks"), [(SMALL, 1), (SMALL, -1), (LARGE, -1)])
+async def test_a_follower_syncs_when_an_awaited_or_small_batch_follows(size, acks):
+    async with Replicas(2) as replicas:
+        await _start(replicas)
+        follower = await _written(replicas, LARGE, 1)
+        await drain(100)
+        assert follower.stored_offset == replicas.members[1].log.stored_offset == 1
+        await _written(replicas, size, acks)
+        await until(lambda: follower.stored_offset == 3)
+
+
+async def test_unawaited_records_are_committed_without_a_further_write():
+    async with Replicas(2) as replicas:
+        await _start(replicas)
+        await _written(replicas, LARGE, 1)
+        await until(lambda: replicas.members[1].log.high_watermark == 2)
+
+
+@pytest.mark.usefixtures("never_late")
+async def test_a_follower_syncs_at_once_while_a_consumer_waits():
+    async with Replicas(2) as replicas:
+        await _start(replicas)
+        leader = replicas.members[1].replica()
+        leader.expedite_followers(leader.purgatory.now(), 3600.0)
+        await _written(replicas, LARGE, 1)
+        await until(lambda: leader.log.high_watermark == 2)
+
+
+@pytest.mark.usefixtures("never_late")
+async def test_no_fetch_waits_for_a_sync_that_is_put_off():
+    harness = Harness()
+    manager = await harness.manager()
+    awaited, late = (manager.create("t", number, TOPIC_ID) for number in range(2))
+    for log in (awaited, late):
+        log.append_as_leader(batch(), 0, NOW)
+        await settle(log)
+    harness.queues.hold("log-journal")
+    awaited.append_as_leader(batch(), 0, NOW)
+    await until(lambda: awaited.is_about_to_be_stored)
+    late.state.sync_urgency = SyncUrgency.UNAWAITED
+    late.append_as_leader(batch(size=LARGE), 0, NOW)
+    await until(lambda: late.state.written_offset == 2)
+    assert not late.is_about_to_be_stored
+    harness.queues.release("log-journal")
+    await manager.close()
