@@ -231,7 +231,8 @@ class EncryptedTransport(asyncio.Protocol, asyncio.Transport):
             self._flush()
             self._close_below()
             return
-        if self._ended and not self._closing:
+        # A protocol that has paused may still hold data, and gets the end once it has resumed.
+        if self._ended and not self._closing and not self._paused:
             self._protocol.eof_received()  # its result has no effect: TLS has ended
             self.close()
 

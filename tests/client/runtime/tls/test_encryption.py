@@ -98,6 +98,28 @@ async def test_frames_of_any_size_arrive_and_pauses_lose_none(
     listener.close()
 
 
+async def test_frames_that_arrive_with_the_close_notification_survive_pauses():
+    class Pausing(_Keeping):
+        def on_frame(self, frame):
+            super().on_frame(frame)
+            self.pause_reading()
+            asyncio.get_running_loop().call_soon(self.resume_reading)
+
+    class Leaving(FrameProtocol):
+        def on_frame(self, _request):
+            self.write([part for content in sent for part in _frame(content)])
+            self.close()
+
+    sent = [b"one", b"two", b"three"]
+    network = EncryptedNetwork(RealNetwork(), to_accept=_accepting, to_connect=_connecting)
+    listener = await network.listen(Leaving, "127.0.0.1", 0)
+    _, reader = await network.connect(Pausing, *listener.address)
+    reader.write(_frame(b"begin"))
+    assert await reader.ended is None
+    assert [reader.frames.get_nowait() for _ in range(reader.frames.qsize())] == sent
+    listener.close()
+
+
 @pytest.mark.parametrize("new_loop", LOOPS)
 async def test_a_listener_can_accept_clients_with_and_without_tls(
     new_loop: Callable[[], asyncio.AbstractEventLoop],
