@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from pegel.runtime.scheduling.callbacks import ignore
+from pegel_broker.config.memory_limit import memory_limit
 
 _STEP_BYTES = 8 << 20
 _LOOK_SECONDS = 0.02
@@ -39,6 +40,11 @@ def returns_free_memory() -> bool:
 
 def free_memory_bytes() -> int:
     return os.sysconf("SC_AVPHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+
+
+def _spare_bytes() -> int:
+    free = free_memory_bytes()
+    return min(free, memory_limit() or free) // 2
 
 
 class HeldPages:
@@ -107,14 +113,17 @@ def warm_memory(
     """Prepare for measurements that each add up to ``size`` bytes to the page cache.
 
     Yields a function to call before each measurement. It takes seconds if the pages are new.
-    At most half of the free memory is held, and none if the machine keeps its free memory.
+    At most half of the free memory or of a container's limit is held, and none if the machine
+    keeps its free memory.
     """
     with contextlib.ExitStack() as stack:
         fill: Callable[[], None] = ignore
-        size = min(size, free_memory_bytes() // 2) if returns_free_memory() else 0
+        size = min(size, _spare_bytes()) if returns_free_memory() else 0
         if size >= _HELD_BYTES_MIN:
             with contextlib.suppress(OSError):  # A limit on the size of files, for example.
-                memory = WarmMemory(HeldPages(stack, size), is_interrupted)
+                pages = HeldPages(stack, size)
+                pages.take()  # Not every file system allows that.
+                memory = WarmMemory(pages, is_interrupted)
                 stack.callback(memory.close)
                 fill = memory.fill
                 say(

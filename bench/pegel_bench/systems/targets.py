@@ -235,6 +235,11 @@ def _started(make: Callable[[], C], stack: contextlib.ExitStack) -> C:
     return cluster
 
 
+# Pegel removes the files of a deleted topic at once. Kafka would keep them for a minute, in which
+# they would take memory, and be written back during other measurements.
+_PROMPT_DELETION = {"log.segment.delete.delay.ms": "1000"}
+
+
 def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     if text == "kafka":
         say(f"starting {plan.brokers} brokers of Apache Kafka {KAFKA_VERSION}")
@@ -244,7 +249,7 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
             both, arbiters, observers = plan.nodes
             return KafkaCluster(
                 both,
-                plan.kafka_settings,
+                {**_PROMPT_DELETION, **plan.kafka_settings},
                 plan.kafka_heap,
                 authority=certified,
                 arbiters=arbiters,

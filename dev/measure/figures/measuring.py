@@ -154,18 +154,11 @@ def _footprint(bench: Bench, spec: ProduceLoad) -> None:
     footprint(bench, replace(spec, seconds=1.0), [], [])
 
 
-# Like Pegel, Kafka then frees the pages of a deleted topic before the next measurement.
-_FREES_PAGES = {"log.segment.delete.delay.ms": "1000"}
-_BOTH = Plan(None, ("kafka",), 3, {}, _FREES_PAGES, DEFAULT_HEAP, no_sync=True)
+_BOTH = Plan(None, ("kafka",), 3, {}, {}, DEFAULT_HEAP, no_sync=True)
 # By default, 15 s of an idle broker's work would count as compaction, and so would
 # clearing a buffer of 128 MiB for each small partition.
 _PROMPT_CLEANER = {"log.cleaner.backoff.ms": "200", "log.cleaner.dedupe.buffer.size": str(8 << 20)}
-_PAIRS = replace(
-    _BOTH,
-    brokers=2,
-    settings=_PROMPT_CLEANER,
-    kafka_settings={**_BOTH.kafka_settings, **_PROMPT_CLEANER},
-)
+_PAIRS = replace(_BOTH, brokers=2, settings=_PROMPT_CLEANER, kafka_settings=_PROMPT_CLEANER)
 _WITH_DEFAULTS = replace(_BOTH, no_sync=False, like_for_like=True)
 _APART = replace(_WITH_DEFAULTS, delay_ms=ROUND_TRIP_MS / 2)
 _WARM = "Kafka first repeated the loads until its JVMs had stopped compiling."

@@ -58,10 +58,17 @@ def test_held_pages_take_no_disk_space():
 
 @pytest.mark.linux("only Linux has the page cache that this is about")
 @pytest.mark.parametrize(
-    ("size", "free", "is_slow", "held"),
-    [(4, 100, True, 4), (4, 100, False, 0), (40, 10, True, 5), (1, 100, True, 0)],
+    ("size", "free", "limit", "is_slow", "held"),
+    [
+        (4, 100, None, True, 4),
+        (4, 100, None, False, 0),
+        (40, 10, None, True, 5),
+        (40, 100, 6 * STEP, True, 3),
+        (1, 100, None, True, 0),
+    ],
 )
-def test_memory_is_held_only_where_it_helps(size, free, is_slow, held, monkeypatch):
+def test_memory_is_held_only_where_it_helps(size, free, limit, is_slow, held, monkeypatch):
+    monkeypatch.setattr(module, "memory_limit", lambda: limit)
     monkeypatch.setattr(module, "_HELD_BYTES_MIN", 2 * STEP)
     monkeypatch.setattr(module, "free_memory_bytes", lambda: free * STEP)
     monkeypatch.setattr(module, "returns_free_memory", lambda: is_slow)
@@ -69,6 +76,7 @@ def test_memory_is_held_only_where_it_helps(size, free, is_slow, held, monkeypat
     taken, take, say = [], HeldPages.take, Mock()
     monkeypatch.setattr(HeldPages, "take", lambda pages: taken.append(take(pages)))
     with warm_memory(size * STEP, say) as fill:
+        taken.clear()
         fill()
     assert (len(taken), say.called) == (held, held > 0)
     assert "warm memory" not in {thread.name for thread in threading.enumerate()}
