@@ -40,8 +40,8 @@ OWN_TURN_BYTES: Final = 40 << 10
 # quicker than handling, so a burst would pile up, with megabytes of objects for each request.
 MAX_POSTPONED = 8
 # Once a producer with acks=0 or 1 has sent this many bytes, they are written before more are read.
-# In a longer queue, records leave the processor's caches, and this broker's own copying waits
-# behind them. With acks=all, the followers set the pace, and larger writes need fewer syncs.
+# A longer queue would outgrow the processor's caches, and delay the records that this broker copies
+# as a follower. With acks=all, the followers set the pace, and larger writes need fewer syncs.
 READ_AHEAD_BYTES = 1 << 20
 
 _API_VERSIONS: Final = int(ApiKey.API_VERSIONS)

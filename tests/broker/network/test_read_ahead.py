@@ -8,6 +8,7 @@ from dev.support.logs import NOW, TOPIC_ID, Harness, batch, drain, settle
 from dev.support.node import produce, produce_request, records, running_node
 from dev.support.waiting import until
 from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
+from pegel_broker.log.directory import log_directory
 from pegel_broker.network import requests
 
 # Two of these exceed the limit of the tests.
@@ -67,7 +68,8 @@ async def _waiting_producer(harness):
     return manager, log, resumed
 
 
-async def test_a_producer_waits_for_neither_syncs_nor_later_records():
+async def test_a_producer_waits_for_neither_syncs_nor_later_records(monkeypatch):
+    monkeypatch.setattr(log_directory, "CROWDED_BYTES", 1_000)
     harness = Harness()
     manager, log, resumed = await _waiting_producer(harness)
     syncs = "log-journal", "log-sync-0", "log-sync-1", "log-sync-2"

@@ -61,7 +61,10 @@ async def test_a_follower_syncs_at_once_while_a_consumer_waits():
 
 
 @pytest.mark.usefixtures("never_late")
-async def test_no_fetch_waits_for_a_sync_that_is_put_off():
+@pytest.mark.parametrize(
+    ("size", "urgency"), [(SMALL, SyncUrgency.UNAWAITED), (LARGE, SyncUrgency.AWAITED)]
+)
+async def test_no_fetch_waits_for_a_late_round_or_for_a_sync_of_segments(size, urgency):
     harness = Harness()
     manager = await harness.manager()
     awaited, late = (manager.create("t", number, TOPIC_ID) for number in range(2))
@@ -72,8 +75,10 @@ async def test_no_fetch_waits_for_a_sync_that_is_put_off():
     awaited.append_as_leader(batch(), 0, NOW)
     await until(lambda: awaited.is_about_to_be_stored)
     late.state.sync_urgency = SyncUrgency.UNAWAITED
-    late.append_as_leader(batch(size=LARGE), 0, NOW)
+    late.append_as_leader(batch(size=size), 0, NOW)
     await until(lambda: late.state.written_offset == 2)
+    late.state.sync_urgency = urgency
+    assert awaited.is_about_to_be_stored
     assert not late.is_about_to_be_stored
     harness.queues.release("log-journal")
     await manager.close()
