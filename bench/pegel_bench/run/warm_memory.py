@@ -18,8 +18,8 @@ import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+from pegel.runtime.processes.cgroups import memory_limit
 from pegel.runtime.scheduling.callbacks import ignore
-from pegel_broker.config.memory_limit import memory_limit
 
 _STEP_BYTES = 8 << 20
 _LOOK_SECONDS = 0.02

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
 from contextlib import suppress
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 
+from pegel.runtime.processes.cgroups import own_cgroups
 from pegel_controller.config import BROKER_CONFIGS
 from pegel_controller.metadata.records import UNBOUNDED, Capacity
 
@@ -25,55 +25,18 @@ _REPLICA_BYTES = 24_000
 _SHARED_FILE = "nodes.cgroup"
 
 
-def memory_limit(root: Path = Path("/")) -> int | None:
-    """Return the lowest limit of this process's cgroup and its ancestors in bytes, or None."""
-    limits = []
-    for file in _limit_files(root):
-        with suppress(OSError, ValueError):  # Without a limit, the file is missing or says "max".
-            limits.append(_limit_in(file))
-    return min(limits, default=None)
-
-
 def note_shared_memory(cluster: Path) -> None:
     """Let the nodes in the directory of `pegel up` know that they run in this process's cgroup."""
-    (cluster / _SHARED_FILE).write_bytes(_own_cgroups(Path("/")))
+    (cluster / _SHARED_FILE).write_bytes(own_cgroups())
 
 
 def nodes_sharing_memory(data_dir: Path) -> int:
     """Return the number of nodes that share their memory with this one, including itself."""
     cluster = data_dir.absolute().parent
     with suppress(OSError):  # The node does not belong to `pegel up`.
-        if (cluster / _SHARED_FILE).read_bytes() == _own_cgroups(Path("/")):
+        if (cluster / _SHARED_FILE).read_bytes() == own_cgroups():
             return max(1, len(list(cluster.glob("node-*"))))
     return 1
-
-
-def _own_cgroups(root: Path) -> bytes:
-    try:
-        return (root / "proc/self/cgroup").read_bytes()
-    except OSError:  # not Linux
-        return b""
-
-
-def _limit_files(root: Path) -> Iterator[Path]:
-    mount = root / "sys/fs/cgroup"
-    for line in os.fsdecode(_own_cgroups(root)).splitlines():
-        _, controllers, path = line.split(":", 2)
-        own = PurePosixPath(path.lstrip("/"))
-        for group in (own, *own.parents):
-            if not controllers:
-                yield mount / group / "memory.max"
-                yield mount / group / "memory.high"  # above this, the kernel slows the process down
-            elif "memory" in controllers.split(","):
-                yield mount / "memory" / group / "memory.limit_in_bytes"
-                yield mount / "memory" / group / "memory.stat"
-
-
-def _limit_in(file: Path) -> int:
-    text = file.read_text()
-    if file.name == "memory.stat":  # This covers the ancestors that a container cannot see.
-        text = text.partition("hierarchical_memory_limit ")[2].partition("\n")[0]
-    return int(text)
 
 
 def budgets_within(limit: int | None) -> dict[str, str]:

@@ -21,12 +21,12 @@ from pegel.runtime.disks.disk import RealDisk, ThreadDiskQueue
 from pegel.runtime.entry_points import REINSTALL
 from pegel.runtime.logging.log_events import Event, logs_to_file
 from pegel.runtime.networks.network import RealNetwork
+from pegel.runtime.processes.cgroups import memory_limit
 from pegel.runtime.processes.file_limit import raise_limit
 from pegel.runtime.version import current_version
 from pegel.text.plurals import counted
 from pegel_broker.config.memory_limit import (
     budgets_within,
-    memory_limit,
     nodes_sharing_memory,
     usable_memory,
 )

@@ -15,9 +15,9 @@ from dev.campaigns.small_site import access, refusals
 from dev.support.node import free_port, running_node
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.processes.cgroups import memory_limit
 from pegel_broker.config.memory_limit import (
     budgets_within,
-    memory_limit,
     nodes_sharing_memory,
     note_shared_memory,
     usable_memory,

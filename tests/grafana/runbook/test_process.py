@@ -18,8 +18,8 @@ RESTARTS = "changes(pegel_start_time_seconds[30m])"
 # A limit that the test can change, without needing cgroups.
 _LIMIT_FROM_FILE = """
 import pathlib
-from pegel_broker.config import memory_limit
-memory_limit.memory_limit = lambda: int(pathlib.Path(__file__).with_name("limit").read_text())
+from pegel.runtime.processes import cgroups
+cgroups.memory_limit = lambda: int(pathlib.Path(__file__).with_name("limit").read_text())
 """
 
 

@@ -16,9 +16,9 @@ from itertools import chain
 from pegel.metrics import Histogram, Metric, Point, Reading, read
 from pegel.monitoring.cut_links import cut_links
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.processes.cgroups import memory_limit
 from pegel.runtime.version import current_version
 from pegel.security.acl.rules import Resource
-from pegel_broker.config.memory_limit import memory_limit
 from pegel_broker.coordinator.group.registry import generation_of
 from pegel_broker.log.directory.log_directory import LogDirectory
 from pegel_broker.log.stats import ApiStats
