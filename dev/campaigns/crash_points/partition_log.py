@@ -1,8 +1,8 @@
 """Crash points of a broker's log directory: every byte of every file.
 
 Whatever happens to one file, the next start either serves exactly what was written (or a prefix of
-it, if the last segment has a torn end), or rejects the log or the whole directory with a reason
-that names the file. Committed records are never truncated, and none are invented.
+it, if the file with the newest batch has a torn end), or rejects the log or the whole directory
+with a reason that names the file. Committed records are never truncated, and none are invented.
 """
 
 from __future__ import annotations
@@ -19,13 +19,19 @@ from pegel.protocol.record_batch.batch import check_batch, iter_batches
 from pegel.protocol.record_batch.compression import CorruptBatchError
 from pegel.runtime.disks.reserved_space import RESERVED_SPACE_FILE
 from pegel_broker.log import LogDirectoryError, LogManager
-from pegel_broker.log.checkpoint_files import LOG_START_FILE
+from pegel_broker.log.checkpoint_files import (
+    LOG_START_FILE,
+    META_PROPERTIES_FILE,
+    PARTITION_METADATA_FILE,
+)
 from pegel_broker.log.errors import LogError
 
 SETTINGS: dict[str, int | str] = {"segment_bytes": 700, "index_interval_bytes": 150}
 COMMITTED = 20  # offsets below it were checkpointed as committed
 SYNCED = 28  # offsets below it are on the disk, and the checkpoint says so: amid the last segment
 _CHECKPOINT = "recovery-point-offset-checkpoint"
+# The first file announces the journal, and the second has the id by which it names the log.
+_NEEDED_FOR_REPLAY = (META_PROPERTIES_FILE, PARTITION_METADATA_FILE)
 End = Literal["clean stop", "kill", "loss of power"]
 # Bytes of a batch that no checksum covers: its base offset and length are checked differently, and
 # the leader sets the leader epoch.
@@ -36,7 +42,7 @@ _LENGTH_AT = range(8, 12)  # a last batch that seems to continue looks torn
 async def written(end: End) -> tuple[MemoryDisk, bytes]:
     """A log with two leader epochs, an idempotent producer and several segments, and its content.
 
-    Its last batch is not synced: a power failure loses it.
+    Its last batch is synced only in the journal, so a power failure takes it from the segment.
     """
     harness = Harness()
     manager = await harness.manager(config(**SETTINGS))
@@ -58,11 +64,6 @@ async def written(end: End) -> tuple[MemoryDisk, bytes]:
         harness.kill()
     else:
         harness.lose_power()
-        content = b"".join(
-            content[at : at + header.size]
-            for at, header in iter_batches(content)
-            if header.base_offset < SYNCED
-        )
     return harness.disk, content
 
 
@@ -174,8 +175,11 @@ def damage_every_file(end: End, stride: int = 1) -> list[Tally]:
             tally = tallies.setdefault(title, Tally(title))
             size = len(origin.files[path].data)
             last = path == max(p for p in origin.files if p.endswith(".log"))
+            is_journal = name.startswith("journal.")
+            serves_replay = is_journal or name in _NEEDED_FOR_REPLAY
+            has_tail = serves_replay if end == "loss of power" else last
             # A journal is large, and consists mostly of padding.
-            step = 23 * stride if name.startswith("journal.") else stride
+            step = 23 * stride if is_journal else stride
             for point in range(0, 2 * size + 1, step):
                 if not POINTS.wanted(f"{path} at {point}"):
                     continue
@@ -191,7 +195,7 @@ def damage_every_file(end: End, stride: int = 1) -> list[Tally]:
                 if field in _EPOCH_AT:
                     continue
                 result = await outcome(disk, content, f"{path} at point {point}", end)
-                torn_tail_only = result != "prefix" or last
+                torn_tail_only = result != "prefix" or has_tail
                 require(torn_tail_only, f"{path} at point {point}: records behind it are cut")
                 if end == "kill" and last and size <= point < 2 * size:
                     # A kill leaves the beginning of a write: a complete but invalid batch was

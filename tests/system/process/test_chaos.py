@@ -60,7 +60,8 @@ def test_two_rounds_lose_nothing(tmp_path: Path) -> None:
 @pytest.mark.nightly
 def test_lost_records_are_detected() -> None:
     """Half of each log is removed while no broker runs: they cannot know, but the check must."""
-    with ProxiedCluster(brokers=3, settings=PATIENT) as cluster:
+    settings = {**PATIENT, "write.caching": "true"}  # a journal would bring the records back
+    with ProxiedCluster(brokers=3, settings=settings) as cluster:
         asyncio.run(_create(cluster.bootstrap))
         load = Load(cluster.bootstrap, "forgotten", 1, "seed")
         load.start()
