@@ -168,11 +168,12 @@ def compare_files(cluster: Cluster) -> None:
         if replica.log.config.compact_policy
     } - {expiring}
     # So does a rebuild of the active segment's index. Such logs are compared as one file.
-    rotten = {path.rpartition("/")[2] for paths in cluster.rotten.values() for path in paths}
+    uneven = {path.rpartition("/")[2] for paths in cluster.rotten.values() for path in paths}
+    uneven |= _rolled_at_a_new_epoch(cluster)
     logs: dict[tuple[str, str], dict[int, bytes]] = {}
     for n, folder, name in sorted(_segments(cluster)):
         data = cluster.nodes[n].disk.files[f"{LOGS}/{folder}/{name}"].data
-        by_node = logs.setdefault((folder, "*.log" if folder in rotten else name), {})
+        by_node = logs.setdefault((folder, "*.log" if folder in uneven else name), {})
         by_node[n] = by_node.get(n, b"") + data
     for (folder, name), by_node in sorted(logs.items()):
         if folder not in {*compacted, expiring} and len(set(by_node.values())) > 1:
@@ -185,6 +186,20 @@ def compare_files(cluster: Cluster) -> None:
                 whole[n] = whole.get(n, b"") + data
         if problem := _other_meaning(whole):
             cluster.fail(f"replicas' files differ: {folder}: {problem}")
+
+
+def _rolled_at_a_new_epoch(cluster: Cluster) -> set[str]:
+    """Partitions in which a replica's segment begins with a new leader's first record.
+
+    The replica may have rolled for a larger batch of the old leader, and then truncated that batch.
+    """
+    found: set[str] = set()
+    for _, replica in cluster.replica():
+        log = replica.log
+        starts = {start for _, start in log.epochs.entries()[1:]}
+        if any(segment.base_offset in starts for segment in log.state.segments.all[1:]):
+            found.add(f"{log.topic}-{log.partition}")
+    return found
 
 
 def _other_meaning(logs: dict[int, bytes]) -> str | None:
