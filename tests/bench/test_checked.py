@@ -38,6 +38,8 @@ class Alone:
     def progress(self, *_: object, **__: object) -> None:
         """Discards it."""
 
+    tell = progress
+
 
 ALONE = cast("Control", Alone())
 

@@ -29,10 +29,10 @@ with LocalCluster(brokers=1, sasl=True) as cluster:
             while seen < 5:
                 seen += len(consumer.next_batch(timeout=30) or ())
         print(pegel.__name__, client.admin.describe_users()[0].name)
+    token = (cluster.data_dir / "prometheus.token").read_text().strip()
     for accepted in ("text/plain", "application/openmetrics-text; version=1.0.0"):
-        request = urllib.request.Request(
-            f"http://{cluster.nodes[1].http}/metrics", headers={"Accept": accepted}
-        )
+        headers = {"Accept": accepted, "Authorization": f"Bearer {token}"}
+        request = urllib.request.Request(f"http://{cluster.nodes[1].http}/metrics", headers=headers)
         with urllib.request.urlopen(request, timeout=30) as page:
             assert b"pegel_" in page.read()
 from pegel_tools.cli.shared.output import _print_rich

@@ -50,7 +50,7 @@ def test_one_command_measures_both_alternately() -> None:
     )
     assert done.returncode == 0, done.stderr
     document = json.loads(done.stdout)
-    assert [row["target"] for row in document["rows"]] == ["pegel", "kafka"]
+    assert [row["target"] for row in document["rows"]] == ["pegel", "kafka", "pegel-no-sync"]
     assert all(row["ok"] and row["verified"] for row in document["rows"])
     assert document["targets"]["kafka"]["version"].startswith(f"Apache Kafka {VERSION}")
     assert "MB/s" in {ratio["figure"] for ratio in document["ratios"]}

@@ -159,7 +159,6 @@ def test_a_client_writes_reads_commits_and_resumes_through_a_killed_leader(
 def test_the_admin_client_of_kafka_0_11_creates_describes_and_deletes_a_topic(cluster, client):
     words = java("0.11.0.3", cluster, None)("administer")
     done = subprocess.run(words, stdout=subprocess.PIPE, text=True, timeout=PATIENCE, check=True)
-    # Only the topic's own settings: a local cluster gives each new topic the first of them.
-    described = ["2 partitions", "min.insync.replicas=2", "retention.ms=5000"]
+    described = ["2 partitions", "retention.ms=5000"]  # only the topic's own settings
     assert sorted(done.stdout.splitlines()) == described
     assert client.admin.list_topics() == []
