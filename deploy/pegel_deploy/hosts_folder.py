@@ -68,8 +68,8 @@ def write_plan(
     changed = [*renamed, *_deleted_folders(output, earlier, known)]
     registry = earlier.registry if registry is None else registry
     plan = ClusterPlan(earlier.cluster_id, planning.several(hosts, brokers), registry)
-    found = _Settings(output, plan, sync)
     package = package or _planned_package(output, earlier.package)
+    found = _Settings(output, plan, sync, for_0_8=package.name.startswith("pegel-0.8."))
     wheel = package.read_bytes()
 
     output.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -194,12 +194,17 @@ def _planned_package(output: Path, name: str) -> Path:
 class _Settings:
     """The settings files of a plan, checked but not yet written. Raises PlanError.
 
+    ``for_0_8`` says that the hosts will run 0.8.0, as after a rollback.
+
     Attributes:
         shared: the text of the file for all hosts.
         texts, by_node: the text of each node's file, and the settings in it.
     """
 
-    def __init__(self, output: Path, plan: ClusterPlan, sync: bool | None) -> None:
+    def __init__(
+        self, output: Path, plan: ClusterPlan, sync: bool | None, *, for_0_8: bool
+    ) -> None:
+        self._for_0_8 = for_0_8
         self._before = {host: read_if_there(output / host.settings_path) for host in plan.hosts}
         for host, text in self._before.items():
             settings.parsed(host.settings_path, text)  # for the right line numbers in errors
@@ -207,11 +212,14 @@ class _Settings:
         self.shared = read_if_there(output / SHARED_FILE) or settings.SHARED_HEADER
         self._shared_before = settings.for_all_hosts(self.shared)
         self._moved = self._share_what_all_have()
-        self.shared = settings.with_sync(self.shared, sync)
+        if not for_0_8:
+            self.shared = settings.with_sync(self.shared, sync)
         self.texts = {host: self._text(plan, host) for host in plan.hosts}
         self.by_node = {
             host: settings.parsed(host.settings_path, text) for host, text in self.texts.items()
         }
+        if for_0_8:
+            settings.check_for_0_8({h.settings_path: s for h, s in self.by_node.items()}, sync)
         self._without_effect: list[str] = []
         self._configs = self._check(plan)
 
@@ -263,7 +271,8 @@ class _Settings:
         yield from dict.fromkeys(self._without_effect)
         yield from settings.exceptions({h.settings_path: self._own_settings(h) for h in self._own})
         yield from planning.demoted_admin(self.by_node.values())
-        yield settings.power_failure(self._configs)
+        describe = settings.power_failure_in_0_8 if self._for_0_8 else settings.power_failure
+        yield describe(self._configs)
 
 
 def _notes(plan: ClusterPlan, options: Options) -> Iterator[str]:

@@ -49,6 +49,8 @@ _ONCE_PLANNED = {"default.replication.factor", "min.insync.replicas"}
 
 Sections = dict[str, dict[str, str]]  # settings by the comment above them
 
+_ALL_KEPT = "if all hosts lose power at once, every record acknowledged with acks=all is kept"
+_SOME_LOST = "if all hosts lose power at once, the newest acknowledged records may be lost"
 _NO_SYNC = f"""\
 # --no-sync: if all hosts lose power at once, the newest acknowledged records may be lost.
 {CACHING_KEY}=true
@@ -228,11 +230,30 @@ def with_sync(text: str, sync: bool | None) -> str:
 def power_failure(nodes: Collection[NodeConfig]) -> str:
     """What a power failure of the whole site costs these nodes."""
     if all(map(_syncs_by_default, nodes)):
-        return "if all hosts lose power at once, every record acknowledged with acks=all is kept"
-    return (
-        "if all hosts lose power at once, the newest acknowledged records may be lost "
-        f"({CACHING_KEY}=true); --sync keeps them"
-    )
+        return _ALL_KEPT
+    return f"{_SOME_LOST} ({CACHING_KEY}=true); --sync keeps them"
+
+
+def check_for_0_8(nodes: Mapping[str, Mapping[str, str]], sync: bool | None) -> None:
+    """Raises PlanError for a choice of syncs that 0.8.0 lacks. ``nodes``: settings by file."""
+    if sync is not None:
+        raise PlanError(
+            f"--sync and --no-sync do not apply to the package of 0.8.0, which syncs only with "
+            f"{FLUSH_KEY}=1: leave the option out, and add or delete that line in {SHARED_FILE}"
+        )
+    for name, found in nodes.items():
+        if CACHING_KEY in found:
+            raise PlanError(
+                f"the package of 0.8.0 does not start with {CACHING_KEY}: delete that setting "
+                f"from {SHARED_FILE}, or from the end of {name}"
+            )
+
+
+def power_failure_in_0_8(nodes: Collection[NodeConfig]) -> str:
+    """Like ``power_failure``, for a release that does not sync by default."""
+    if all(value_now(MetadataImage(), node.settings, FLUSH_KEY) == 1 for node in nodes):
+        return _ALL_KEPT
+    return f"{_SOME_LOST} with 0.8.0; {FLUSH_KEY}=1 in {SHARED_FILE} keeps them"
 
 
 def _syncs_by_default(node: NodeConfig) -> bool:
