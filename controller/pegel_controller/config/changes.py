@@ -109,7 +109,7 @@ def validate_broker_configs(configs: Mapping[str, str], *, of_all: bool = False)
             raise InvalidConfigError(f"{name}: {NOT_OF_A_LISTENER}")
         elif advice := misplaced_setting(name):
             raise InvalidConfigError(f"Brokers have no setting {name}: {advice}")
-        elif close := difflib.get_close_matches(name, BROKER_CONFIGS, 1, 0.85):
+        elif close := difflib.get_close_matches(name, BROKER_CONFIGS, 1, 0.8):
             raise InvalidConfigError(f"Brokers have no setting {name}: did you mean {close[0]}?")
 
 

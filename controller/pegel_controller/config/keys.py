@@ -67,7 +67,7 @@ def table(keys: Iterable[ConfigKey]) -> dict[str, ConfigKey]:
 def _invalid(key: ConfigKey, text: str, why: str) -> InvalidConfigError:
     if holds_secret(key.name):
         text = HIDDEN
-    return InvalidConfigError(f"{key.name} cannot be {text}: {why}")
+    return InvalidConfigError(f"{key.name} cannot be {text or 'empty'}: {why}")
 
 
 def parse(key: ConfigKey, text: str) -> Value:
