@@ -18,6 +18,13 @@ def test_a_contradicting_topic_setting_is_refused():
     assert "--sync means flush.messages=1" in result.output
 
 
+@pytest.mark.parametrize("option", ["--set", "--topic-config"])
+def test_no_sync_does_not_overrule_a_setting_silently(option):
+    result = CliRunner().invoke(bench, ["--no-sync", option, "write.caching=false"])
+    assert result.exit_code == 2
+    assert "--no-sync means write.caching=true" in result.output
+
+
 @pytest.mark.parametrize(
     ("version", "settings", "topic_config", "syncs"),
     [
@@ -44,9 +51,11 @@ def test_each_side_is_named_with_its_own_default(version, settings, topic_config
         ("--no-sync", "writes are not synced"),
     ],
 )
-def test_a_run_that_syncs_measures_the_disk(option, syncs):
+def test_a_run_that_syncs_measures_the_disk(option, syncs, tmp_path, monkeypatch):
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
     options = f"latency {option} --brokers 1 --acks all --seconds 0.2 --warm-up 0 --json"
     command = [sys.executable, "-m", "pegel", "bench", *options.split()]
     report = json.loads(subprocess.check_output(command))
     assert ("flush_ms" in report["setup"]) is (option != "--no-sync")
+    assert report["setup"].get("data_folder") == (None if option == "--no-sync" else str(tmp_path))
     assert report["targets"]["pegel"]["syncs"] == syncs

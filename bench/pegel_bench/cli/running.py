@@ -104,6 +104,7 @@ def run(
                 setup["sync"] = True
             first = found[0]
             if first.cluster is not None and waits_for_disk(planned(first, topic_config)):
+                setup["data_folder"] = str(first.cluster.data_dir.parent)
                 setup["flush_ms"] = flush_ms(first.cluster.data_dir)
             if options.first_warm_up is None:
                 options.first_warm_up = 8.0 if len(found) > 1 else 0.0

@@ -86,6 +86,8 @@ def _cluster(report: Report) -> Iterator[str]:
         yield from (f"on {name} {text}" for name, text in syncs.items())
     else:
         yield from set(syncs.values())
+    if "data_folder" in setup:
+        yield f"the data is in {setup['data_folder']}"
     if "flush_ms" in setup:
         yield f"a flush of this disk takes {setup['flush_ms']:,.2f} ms"
 
