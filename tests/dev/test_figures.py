@@ -62,6 +62,16 @@ def test_the_published_tables_and_the_plot_are_those_of_the_result_file():
         assert path.read_text(encoding="utf-8") == text, f"{path.name}: run `make docs`"
 
 
+def test_the_readme_has_no_figures_but_those_of_the_result_file():
+    def rows(text):
+        return [line for line in text.splitlines() if line.startswith("|")]
+
+    readme = publish.PAGES[0].read_text(encoding="utf-8")
+    section = readme.split("\n## Performance\n")[1].split("\n## ")[0]
+    written = tables.fill("<!-- figures: summary -->\n<!-- end -->", Result.read())
+    assert rows(section) == rows(written) != []
+
+
 def test_the_pages_include_every_table():
     readme, page = (path.read_text(encoding="utf-8") for path in publish.PAGES)
     assert "<!-- figures: summary -->" in readme

@@ -92,13 +92,6 @@ def test_docstrings_become_markdown() -> None:
     ]
 
 
-def test_the_readme_repeats_only_current_figures() -> None:
-    section = (site.ROOT / "README.md").read_text().split("\n## Performance\n")[1].split("\n## ")[0]
-    rows = {line for line in section.splitlines() if line.startswith("|")}
-    assert rows
-    assert not rows - set((REFERENCE / "performance.md").read_text().splitlines())
-
-
 @pytest.mark.long
 @pytest.mark.parametrize("link", ["gone.md", "index.md#gone"])
 def test_a_broken_link_fails_the_site(
