@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 from collections.abc import Callable
@@ -101,7 +102,16 @@ class Operator:
         return lambda: path.write_text(before)
 
     def wait_until_healthy(self) -> None:
-        until(lambda: self.pegel("cluster", "health").returncode == 0, "the cluster is healthy")
+        until(self._is_healthy, "the cluster is healthy")
+
+    def _is_healthy(self) -> bool:
+        """Except that the topic `scratch` has one replica, which its story needs."""
+        done = self.pegel("cluster", "health", "--json")
+        if done.returncode != 1 or not done.stdout:
+            return done.returncode == 0
+        problems = json.loads(done.stdout)["problems"]
+        found = [(one["kind"], one["about"]) for one in problems if one["health"] != "healthy"]
+        return found == [("one replica", {"topics": ["scratch"]})]
 
     def runs_everywhere(self, wheel: Path) -> None:
         version = wheel.name.split("-")[1]
