@@ -107,7 +107,11 @@ async def outcome(disk: MemoryDisk, content: bytes, touched: str, end: End) -> s
     if log.offline is not None:
         require(PATH in log.offline, f"{touched}: the reason names a file: {log.offline}")
         await _stays_refused(harness, manager, log.offline)
-        require(_records(disk) == records, f"{touched}: the log is refused, and was cut")
+        after = _records(disk)  # a segment may have got its last batch back from the journal
+        is_kept = after.keys() == records.keys() and all(
+            after[path].startswith(data) for path, data in records.items()
+        )
+        require(is_kept, f"{touched}: the log is refused, and was cut")
         return "log refused"
     require(log.log_start_offset == 0, f"{touched}: the log begins at {log.log_start_offset}")
     try:
