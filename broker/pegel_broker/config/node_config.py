@@ -16,7 +16,6 @@ from pegel_broker.config.memory_limit import capacity_of
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.config.topic_notation import TOPICS_KEY, NotationError, parse_topics
 from pegel_controller.config import (
-    BROKER_CONFIGS,
     ConfigKey,
     Effect,
     InvalidConfigError,
@@ -25,6 +24,7 @@ from pegel_controller.config import (
     default_value,
     parse,
 )
+from pegel_controller.config.changes import closest_broker_setting
 from pegel_controller.config.listener_keys import NOT_OF_A_LISTENER, PREFIX, listeners_in, own_name
 from pegel_controller.config.principals import principals
 from pegel_controller.control.options import TAKEOVER_GRACE
@@ -494,12 +494,10 @@ def _token_problems(settings: Mapping[str, str]) -> Iterator[str]:
 
 
 def _unknown(name: str) -> str:
-    import difflib
-
     if name.startswith(PREFIX):
         return f"{name}: {NOT_OF_A_LISTENER}"
-    close = difflib.get_close_matches(name, BROKER_CONFIGS, 1, 0.8)
-    meant = f"did you mean {close[0]}?" if close else "see: pegel server --list-settings"
+    close = closest_broker_setting(name)
+    meant = f"did you mean {close}?" if close else "see: pegel server --list-settings"
     return f"unknown setting {name!r} ({meant})"
 
 

@@ -109,8 +109,13 @@ def validate_broker_configs(configs: Mapping[str, str], *, of_all: bool = False)
             raise InvalidConfigError(f"{name}: {NOT_OF_A_LISTENER}")
         elif advice := misplaced_setting(name):
             raise InvalidConfigError(f"Brokers have no setting {name}: {advice}")
-        elif close := difflib.get_close_matches(name, BROKER_CONFIGS, 1, 0.8):
-            raise InvalidConfigError(f"Brokers have no setting {name}: did you mean {close[0]}?")
+        elif close := closest_broker_setting(name):
+            raise InvalidConfigError(f"Brokers have no setting {name}: did you mean {close}?")
+
+
+def closest_broker_setting(name: str) -> str:
+    """Return the broker setting of which ``name`` looks like a typo, or "" if there is none."""
+    return next(iter(difflib.get_close_matches(name, BROKER_CONFIGS, 1, 0.8)), "")
 
 
 def misplaced_setting(name: str) -> str:
