@@ -235,7 +235,15 @@ def power_failure(nodes: Collection[NodeConfig]) -> str:
 
 
 def check_for_0_8(nodes: Mapping[str, Mapping[str, str]], sync: bool | None) -> None:
-    """Raises PlanError for a choice of syncs that 0.8.0 lacks. ``nodes``: settings by file."""
+    """Refuse ``write.caching`` and the options that control it, because 0.8.0 lacks that setting.
+
+    Args:
+        nodes: each node's settings, by the name of its file.
+        sync: True for ``--sync``, False for ``--no-sync``, and None if neither was given.
+
+    Raises:
+        PlanError: one of the options was given, or a node has the setting.
+    """
     if sync is not None:
         raise PlanError(
             f"--sync and --no-sync do not apply to the package of 0.8.0, which syncs only with "
@@ -250,7 +258,7 @@ def check_for_0_8(nodes: Mapping[str, Mapping[str, str]], sync: bool | None) -> 
 
 
 def power_failure_in_0_8(nodes: Collection[NodeConfig]) -> str:
-    """Like ``power_failure``, for a release that does not sync by default."""
+    """Say what a power failure of the whole site costs with 0.8.0, which syncs only on request."""
     if all(value_now(MetadataImage(), node.settings, FLUSH_KEY) == 1 for node in nodes):
         return _ALL_KEPT
     return f"{_SOME_LOST} with 0.8.0; {FLUSH_KEY}=1 in {SHARED_FILE} keeps them"

@@ -168,9 +168,15 @@ class Shared(_Clusters, _Results, _Defaults):
             raise click.UsageError("--sync means flush.messages=1: leave it or --topic-config out")
         if self.sync is False and config.get("flush.messages") == "1":
             raise click.UsageError("flush.messages=1 syncs each write: leave it or --no-sync out")
-        for chosen in config, parse_settings(self.settings, "--set"):
+        for flag, chosen in (
+            ("--topic-config", config),
+            ("--set", parse_settings(self.settings, "--set")),
+        ):
             if self.sync is False and chosen.get("write.caching", "true").lower() != "true":
-                raise click.UsageError("--no-sync means write.caching=true: give only one of them")
+                raise click.UsageError(
+                    f"--no-sync means write.caching=true, but {flag} gives another value: "
+                    "leave one of the two options out"
+                )
         return config
 
     @property

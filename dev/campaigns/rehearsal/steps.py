@@ -13,6 +13,7 @@ import pegel
 from dev.campaigns.rehearsal.hosts import Hosts, until
 from dev.support.earlier_release import deploy_of
 from pegel_bench.chaos.lan import host_name
+from pegel_tools.health.judging.checks.replication_advice import ONE_REPLICA
 
 FIRST, ADDED = (1, 2, 3), 4
 SHOP_PASSWORD = "the password of the clients"
@@ -105,13 +106,16 @@ class Operator:
         until(self._is_healthy, "the cluster is healthy")
 
     def _is_healthy(self) -> bool:
-        """Except that the topic `scratch` has one replica, which its story needs."""
+        """Whether the cluster is healthy, or degraded only by the topic `scratch`.
+
+        The story "chores" gives that topic one replica on purpose, to lose that replica.
+        """
         done = self.pegel("cluster", "health", "--json")
         if done.returncode != 1 or not done.stdout:
             return done.returncode == 0
         problems = json.loads(done.stdout)["problems"]
         found = [(one["kind"], one["about"]) for one in problems if one["health"] != "healthy"]
-        return found == [("one replica", {"topics": ["scratch"]})]
+        return found == [(ONE_REPLICA, {"topics": ["scratch"]})]
 
     def runs_everywhere(self, wheel: Path) -> None:
         version = wheel.name.split("-")[1]
