@@ -199,12 +199,14 @@ PARTS = {
     ),
     "applications": Part(
         _of("application", load=_OTHER_APPLICATIONS),
-        _BOTH,
+        _WITH_DEFAULTS,
         partial(applications, _OTHER_APPLICATIONS),
         _WARM,
     ),
     "kafka-tools": Part(TABLES["kafka-tools"], _BOTH, _kafka_tools, _LEVEL, writes_much=True),
-    "failures": Part(_of("impaired"), replace(_BOTH, separate_roles=True), _impaired, _WARM),
+    "failures": Part(
+        _of("impaired"), replace(_WITH_DEFAULTS, separate_roles=True), _impaired, _WARM
+    ),
     "clients": Part(
         _of("clients"), replace(_BOTH, compare=()), _clients, "The clients took turns."
     ),
