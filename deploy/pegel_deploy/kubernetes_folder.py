@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -16,6 +17,8 @@ from pegel_deploy.kubernetes import Options
 from pegel_deploy.local_cluster.layout import new_cluster_id
 
 SETTINGS_FILE = "server.properties"
+# Only its tag shows that an image has the earlier release, as after a rollback.
+_TAG_OF_0_8 = re.compile(r":v?0\.8\b")
 
 
 def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -> list[str]:
@@ -72,6 +75,8 @@ def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -
     }.items():
         save(output / name, content)
     _write_secrets(output / "secrets", authority, options)
+    if _TAG_OF_0_8.search(options.image):
+        return [*notes, settings.power_failure_in_0_8([config], SETTINGS_FILE)]
     return [*notes, settings.power_failure([config])]
 
 

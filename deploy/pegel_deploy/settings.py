@@ -257,11 +257,11 @@ def check_for_0_8(nodes: Mapping[str, Mapping[str, str]], sync: bool | None) -> 
             )
 
 
-def power_failure_in_0_8(nodes: Collection[NodeConfig]) -> str:
+def power_failure_in_0_8(nodes: Collection[NodeConfig], file: str = SHARED_FILE) -> str:
     """Say what a power failure of the whole site costs with 0.8.0, which syncs only on request."""
     if all(value_now(MetadataImage(), node.settings, FLUSH_KEY) == 1 for node in nodes):
         return _ALL_KEPT
-    return f"{_SOME_LOST} with 0.8.0; {FLUSH_KEY}=1 in {SHARED_FILE} keeps them"
+    return f"{_SOME_LOST} with 0.8.0; {FLUSH_KEY}=1 in {file} keeps them"
 
 
 def _syncs_by_default(node: NodeConfig) -> bool:

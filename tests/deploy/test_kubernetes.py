@@ -298,6 +298,19 @@ def test_a_namespace_stays_a_string(tmp_path, namespace):
         assert yaml.safe_load(file.read_text())["metadata"]["namespace"] == namespace
 
 
+@pytest.mark.parametrize(
+    ("tag", "sentence"),
+    [
+        ("0.8.0", "may be lost with 0.8.0; log.flush.interval.messages=1 in server.properties"),
+        ("0.9.0", "acks=all is kept"),
+        ("0.80.0", "acks=all is kept"),
+    ],
+)
+def test_a_rollback_promises_only_the_syncs_of_0_8(tag, sentence, tmp_path):
+    words = ["deploy", "kubernetes", "--image", f"localhost/pegel:{tag}", "--output", str(tmp_path)]
+    assert sentence in CliRunner().invoke(command, words).output
+
+
 @pytest.mark.parametrize("image", ["pegel", "pegel:0.9.0"])
 def test_an_image_that_would_come_from_docker_hub_is_refused(image: str, tmp_path: Path) -> None:
     words = ["deploy", "kubernetes", "--image", image, "--output", str(tmp_path / "plan")]
