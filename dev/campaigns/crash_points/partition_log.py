@@ -107,11 +107,8 @@ async def outcome(disk: MemoryDisk, content: bytes, touched: str, end: End) -> s
     if log.offline is not None:
         require(PATH in log.offline, f"{touched}: the reason names a file: {log.offline}")
         await _stays_refused(harness, manager, log.offline)
-        after = _records(disk)  # a segment may have got its last batch back from the journal
-        is_kept = after.keys() == records.keys() and all(
-            after[path].startswith(data) for path, data in records.items()
-        )
-        require(is_kept, f"{touched}: the log is refused, and was cut")
+        allowed = [records] if end == "clean stop" else [records, _replayed(records, content)]
+        require(_records(disk) in allowed, f"{touched}: the log is refused, and was changed")
         return "log refused"
     require(log.log_start_offset == 0, f"{touched}: the log begins at {log.log_start_offset}")
     try:
@@ -147,6 +144,12 @@ async def outcome(disk: MemoryDisk, content: bytes, touched: str, end: End) -> s
 
 def _records(disk: MemoryDisk) -> dict[str, bytes]:
     return {path: bytes(f.data) for path, f in disk.files.items() if path.endswith(".log")}
+
+
+def _replayed(records: dict[str, bytes], content: bytes) -> dict[str, bytes]:
+    """The segments after the journal has appended the log's last batch to the newest one."""
+    last_at = max(at for at, _header in iter_batches(content))
+    return records | {max(records): records[max(records)] + content[last_at:]}
 
 
 def _passes(found: bytes) -> bool:
