@@ -22,14 +22,29 @@ from pegel.protocol.messages.api_versions import (
 from pegel_broker.handlers import features
 from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import advertised, handles
-from pegel_broker.handlers.request import Request
+from pegel_broker.handlers.request import Answer, Request
 
 # KIP-511: valid names and versions of client software.
 _SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?")
 
 
 @handles(ApiVersionsRequest)
-def api_versions(request: Request[ApiVersionsRequest]) -> ApiVersionsResponse:
+def api_versions(request: Request[ApiVersionsRequest]) -> Answer:
+    """Respond only after the connection's earlier batches have been checked, as Kafka does.
+
+    A producer with acks=0 can then take the response as proof that none of them was refused.
+    """
+    if request.broker.replicas.validation_queue.has_batches_of(request.peer):
+        return _respond_after_batches(request)
+    return _response(request)
+
+
+async def _respond_after_batches(request: Request[ApiVersionsRequest]) -> ApiVersionsResponse:
+    await request.broker.replicas.validation_queue.wait_for_batches_of(request.peer)
+    return _response(request)
+
+
+def _response(request: Request[ApiVersionsRequest]) -> ApiVersionsResponse:
     message = request.message
     if request.version >= 3 and not _is_valid(message):
         return ApiVersionsResponse(error_code=ErrorCode.INVALID_REQUEST)

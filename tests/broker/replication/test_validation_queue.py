@@ -12,6 +12,7 @@ from dev.support.node import produce_request, running_node
 from dev.support.replicas import TOPIC, WALL_MS, Replicas, batch, turns
 from dev.support.unreadable_batches import with_payload
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.api_versions import ApiVersionsRequest, ApiVersionsResponse
 from pegel.protocol.messages.produce import ProduceResponse
 from pegel.protocol.record_batch import Codec, decode_batch, encode_batch, iter_batches
 from pegel.protocol.record_batch.batch import HEADER_SIZE
@@ -212,6 +213,29 @@ async def test_a_large_invalid_batch_without_acks_closes_the_connection(timeout_
         await client.send(requests[1], 9)
         async with asyncio.timeout(10):
             assert await client.is_closed()
+
+
+@pytest.mark.parametrize("is_valid", [True, False])
+async def test_api_versions_does_not_overtake_a_write_without_acks(monkeypatch, is_valid):
+    large = encode_batch([bytes(1 << 20)], timestamps=1, codec=Codec.ZSTD)
+    bad = memoryview(with_payload(large, large[HEADER_SIZE:], record_count=2, last_offset_delta=1))
+    checks, thread_of = asyncio.Queue(), validation_queue.ValidationQueue._thread
+    held = SimpleNamespace(run=lambda *check: checks.put_nowait(check))
+    monkeypatch.setattr(validation_queue.ValidationQueue, "_thread", lambda *_: held)
+
+    async with running_node() as node:
+        await node.create("t")
+        producer, other = await node.connect(), await node.connect()
+        await producer.send(produce_request("t", large if is_valid else bad, acks=0), 9)
+        await producer.send(ApiVersionsRequest(), 0)
+        check = await checks.get()
+        assert (await other.ask(ApiVersionsRequest(), 0, ApiVersionsResponse)).api_keys
+        thread_of(node.node.broker.replicas.validation_queue, "log-codec").run(*check)
+        if is_valid:
+            _, response = await producer.receive(ApiVersionsResponse, 0)
+            assert response.api_keys
+        else:
+            assert await producer.is_closed()
 
 
 @pytest.mark.interpreted

@@ -9,6 +9,7 @@ need no codec have a thread of their own, because one turn with a codec can take
 
 from __future__ import annotations
 
+import asyncio
 import logging
 from collections import Counter, deque
 from collections.abc import Callable
@@ -145,10 +146,20 @@ class ValidationQueue:
         batches hold nobody up, because new connections could keep the queue long forever.
         All transactional producers count as the peer "".
         """
-        if self._bytes <= CROWDED_BYTES or peer not in self._batches_by_peer:
+        if self._bytes <= CROWDED_BYTES or not self.has_batches_of(peer):
             return False
         self._awaiting_room.setdefault(peer, []).append(resume)
         return True
+
+    def has_batches_of(self, peer: str) -> bool:
+        return peer in self._batches_by_peer
+
+    async def wait_for_batches_of(self, peer: str) -> None:
+        """Wait until each queued batch of ``peer`` has been appended or refused."""
+        while self.has_batches_of(peer):
+            progress = asyncio.Event()
+            self._awaiting_room.setdefault(peer, []).append(progress.set)
+            await progress.wait()
 
     async def check_restored(self, records: memoryview) -> None:
         """Check batches from a backup by running ``check_restored_records`` on the thread."""
