@@ -27,6 +27,7 @@ from pegel.arguments.integers import as_int
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import closing, current_ending, leave_block
 from pegel.cluster.metadata import Metadata
+from pegel.cluster.network.connection import Connection
 from pegel.cluster.network.pool import other_loop
 from pegel.cluster.overlapping_closes import OverlappingCloses
 from pegel.config import ProducerOptions
@@ -546,6 +547,10 @@ class Producer(Generic[K_contra, V_contra]):
             finish: accepts no more, and passes on the rest; if it is cancelled, the rest fail.
         """
         self._sender.arriving, self._finish_arriving = count, finish
+
+    def _watch_writes_without_acks(self, on_write: Callable[[Connection], None]) -> None:
+        """Register a function that gets the connection of each request with acks=0."""
+        self._sender.on_write_without_acks = on_write
 
     async def _look_up(self, topic: str, partition: int | None = None) -> int:
         """How many partitions a topic has, waiting for that if necessary.

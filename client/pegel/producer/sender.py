@@ -142,6 +142,7 @@ class Sender:
         # How many records are on their way here from another thread.
         self.arriving: Callable[[], int] = lambda: 0
         self.on_closed: Callable[[], None] = lambda: None
+        self.on_write_without_acks: Callable[[Connection], None] = lambda _connection: None
         cluster.metadata.listen(self._on_metadata)
 
     # -- called by the producer
@@ -505,6 +506,7 @@ class Sender:
             sent.end = connection.written_bytes
             sent.deadline = inf  # a retry could duplicate the records; their own deadlines remain
             broker.last_write = connection, sent.end
+            self.on_write_without_acks(connection)
             self._finish_sent(broker)
             self.wake()
 

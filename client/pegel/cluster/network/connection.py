@@ -169,6 +169,8 @@ class Connection:
         # The peer closed or reset the connection.
         self.hung_up = False
         self.on_hung_up: Callable[[], None] = lambda: None
+        # Called by ``retire``, and may send a last request.
+        self.on_retiring: Callable[[], None] = lambda: None
         # Why the TLS connection failed, or why TLS is required.
         self.refused: HandshakeError | None = None
         # What is listening there instead of a broker.
@@ -285,9 +287,7 @@ class Connection:
 
     async def _greet(self, version: int, expected: BrokerIdentity | None) -> ApiVersionsResponse:
         self.greeting = version
-        request = ApiVersionsRequest(
-            client_software_name=CLIENT_NAME, client_software_version=NUMBER
-        )
+        request = _greeting()
         if expected and version >= _GREETING_BY_NAME:
             request.cluster_id, request.node_id = expected
         response = await self.send(request, version)
@@ -406,6 +406,16 @@ class Connection:
                 asyncio.get_running_loop().call_later(_WATCH_INTERVAL, self._watch)
         self.next_correlation_id = (self.next_correlation_id + 1) & 0x7FFFFFFF
         self.written_bytes += self._wire.write(frame)
+
+    def send_barrier(self, on_answer: OnAnswer) -> None:
+        """Send a request that the broker answers once it has accepted all earlier requests.
+
+        Raises:
+            ConnectionFailedError: already closed.
+        """
+        # In an outage of the network, ``_watch`` would discard writes that TCP can still deliver.
+        self._needs_watch = False
+        self.send_to(on_answer, _greeting(), self.greeting)
 
     def _watch(self) -> None:
         """Give up a connection whose packets get lost, so that a new one is made.
@@ -535,6 +545,7 @@ class Connection:
         Overdue responses may never arrive; then the connection is closed after some minutes, or
         reset at once if it holds a request that must not arrive late.
         """
+        self.on_retiring()
         self._retiring = True
         if not self._pending:
             self._close_retired()
@@ -615,6 +626,10 @@ def _settle(future: asyncio.Future[Message], answer: Message | ConnectionFailedE
         refuse(future, answer)
     elif not future.done():  # otherwise the caller has given up
         future.set_result(answer)
+
+
+def _greeting() -> ApiVersionsRequest:
+    return ApiVersionsRequest(client_software_name=CLIENT_NAME, client_software_version=NUMBER)
 
 
 def _decode_greeting(response_type: type[M], version: int, frame: memoryview) -> M:

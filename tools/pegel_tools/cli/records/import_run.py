@@ -18,6 +18,7 @@ from pegel.text.plurals import counted, span
 from pegel_tools.cli.records.importing import Import, carry_out
 from pegel_tools.cli.records.input_lines import STANDARD_INPUT, InputLines
 from pegel_tools.cli.records.portions import Portions
+from pegel_tools.cli.records.refusals import RefusalWatch
 from pegel_tools.cli.shared.near_names import with_near_name
 from pegel_tools.cli.shared.options import explain
 from pegel_tools.cli.shared.output import echo, print_json, show_progress
@@ -71,6 +72,8 @@ class ImportRun:
             transactional_id=self._transactional_id,
         )
         self._producer = self._new_producer(transaction_timeout=_TRANSACTION_LONGEST)
+        self._refusals = RefusalWatch(self._tell)
+        self._producer._watch_writes_without_acks(self._refusals.on_write)
         self._portions = Portions(rate)
         self._uncommitted: list[OffsetRange] = []
         self._job: Import | None = None
@@ -95,7 +98,7 @@ class ImportRun:
         if not problem:
             with suppress(PegelError):  # everything is acknowledged
                 await self._producer.close(timeout=self._timeout)
-            return ""
+            return await self._refusals.finish(self._timeout)
         name = names[self._finished] if self._job is not None else STANDARD_INPUT
         if self._transactional_id is not None:
             outcome = await self._abort()
@@ -187,7 +190,7 @@ class ImportRun:
             told.append(f"{earlier} when you continue")
         if later := len(names) - self._finished - 1:
             told.append(f"{counted(later, 'later file')} {'were' if later > 1 else 'was'} not read")
-        return told
+        return [*told, await self._refusals.finish(self._job.close_timeout or _ABORT_TIMEOUT)]
 
     def _on_acknowledged(self, records: OffsetRange) -> None:
         self.records += records.count

@@ -186,8 +186,8 @@ def _check_files(topic: str, files: tuple[str, ...]) -> None:
     default="all",
     show_default=True,
     help="Who must have a record before it is acknowledged: nobody (0), the leader (1 or "
-    "`leader`), or all in-sync replicas (all or -1). With 0, records can be lost without an "
-    "error.",
+    "`leader`), or all in-sync replicas (all or -1). With 0, a refused record also costs the "
+    "records behind it, and the command fails only at its end.",
 )
 @click.option(
     "-z",

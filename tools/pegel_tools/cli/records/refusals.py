@@ -1,0 +1,101 @@
+"""Finds out whether brokers have refused writes with acks=0, to which they send no response.
+
+A broker refuses such a write by closing the connection, but it also closes connections that are
+idle, and all of them when it stops. A barrier behind the writes tells the two cases apart, because
+a broker answers that request only once it has accepted the writes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+
+from pegel.cluster.network.connection import Connection
+from pegel.errors import ConnectionFailedError
+from pegel.producer.without_acks import poll_interval
+from pegel.protocol.schema import Message
+from pegel.runtime.scheduling.timeouts import time_limit
+from pegel.text.plurals import joined
+
+# Seconds between the barriers of an import that is still running.
+_ASK_EVERY = 1.0
+
+
+class RefusalWatch:
+    """Never holds up a write. ``tell`` gets a note when a connection fails during the import."""
+
+    def __init__(self, tell: Callable[[str], None]) -> None:
+        self._tell = tell
+        self._loop = asyncio.get_running_loop()
+        self._timer: asyncio.TimerHandle | None = None
+        self._unasked: dict[Connection, None] = {}  # those with a write behind the latest barrier
+        self._asked: list[Connection] = []  # one entry for each unanswered barrier
+        self._failed: set[str] = set()  # the addresses of brokers
+
+    def on_write(self, connection: Connection) -> None:
+        if connection not in self._unasked:
+            self._unasked[connection] = None
+            connection.on_retiring = partial(self._ask, connection)
+        if self._timer is None:
+            self._timer = self._loop.call_later(_ASK_EVERY, self._on_timer)
+
+    async def finish(self, timeout: float) -> str:
+        """Wait until brokers have accepted all writes. Return why records may be lost, or ""."""
+        self._tell = lambda _: None
+        began = self._loop.time()
+        with suppress(TimeoutError, asyncio.CancelledError):  # Ctrl-C only ends this wait
+            async with time_limit(timeout):
+                while self._unasked or self._asked:
+                    self._ask_where_due()
+                    await asyncio.sleep(poll_interval(self._loop.time() - began))
+        if self._failed:
+            return (
+                f"records may be lost, because the connection to {joined(sorted(self._failed))} "
+                "has ended. With --acks 0, a broker refuses a record in that way, and drops the "
+                "records behind it. The broker's log has the reason; with --acks 1 or all, this "
+                "command names the reason and the line"
+            )
+        if silent := sorted({one.address for one in (*self._unasked, *self._asked)}):
+            return (
+                f"the last records may be lost, because {joined(silent)} had not read them when "
+                "the command ended: see `pegel cluster health` and `pegel quotas list`, and give "
+                "slow brokers more time with --timeout"
+            )
+        return ""
+
+    def _on_timer(self) -> None:
+        self._ask_where_due()
+        self._timer = self._loop.call_later(_ASK_EVERY, self._on_timer) if self._unasked else None
+
+    def _ask_where_due(self) -> None:
+        """Send no barrier to a broker that is behind.
+
+        If its response came after this process has ended, the kernel would reset the connection,
+        and so discard the records that the broker has yet to read.
+        """
+        for connection in list(self._unasked):
+            is_behind = connection in self._asked or connection.unreceived(connection.written_bytes)
+            if not is_behind:
+                self._ask(connection)
+
+    def _ask(self, connection: Connection) -> None:
+        if connection not in self._unasked:
+            return
+        del self._unasked[connection]
+        if connection.closed:
+            self._on_failed(connection)
+        else:
+            self._asked.append(connection)
+            connection.send_barrier(partial(self._on_answer, connection))
+
+    def _on_answer(self, connection: Connection, answer: Message | ConnectionFailedError) -> None:
+        self._asked.remove(connection)
+        if isinstance(answer, ConnectionFailedError):
+            self._on_failed(connection)
+
+    def _on_failed(self, connection: Connection) -> None:
+        if connection.address not in self._failed:
+            self._failed.add(connection.address)
+            self._tell(f"the connection to {connection.address} has ended, so records may be lost")
