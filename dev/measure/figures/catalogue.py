@@ -168,9 +168,15 @@ def _single(acks: str, percentile: str, words: str) -> Figure:
     )
 
 
-def _impaired(fault: str, statistic: str, title: str) -> Figure:
+def _impaired(fault: str, statistic: str, situation: str, words: str) -> Figure:
     return Figure(
-        f"{fault}-{statistic}", title, "impaired", {"fault": fault}, f"{statistic}_ms", "ms"
+        f"{fault}-{statistic}",
+        f"{situation}: {words}",
+        "impaired",
+        {"fault": fault},
+        f"{statistic}_ms",
+        "ms",
+        phrase=f"the {words} while {situation}",
     )
 
 
@@ -349,10 +355,10 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             scale=0.001,
             is_headline=True,
         ),
-        _impaired("no-majority", "p50", "the controllers have no majority: median latency"),
-        _impaired("no-majority", "max", "the controllers have no majority: longest wait"),
-        _impaired("slow-broker", "p50", "one broker stutters: median latency"),
-        _impaired("slow-broker", "p99", "one broker stutters: 99th percentile"),
+        _impaired("no-majority", "p50", "the controllers have no majority", "median latency"),
+        _impaired("no-majority", "max", "the controllers have no majority", "longest wait"),
+        _impaired("slow-broker", "p50", "one broker stutters", "median latency"),
+        _impaired("slow-broker", "p99", "one broker stutters", "99th percentile"),
     ),
     "footprint": (
         Figure(
