@@ -39,7 +39,9 @@ def wait_for_records(sender: Sender, ending: Ending) -> ClosingWait:
         return not batches or sender.arriving() > 0 or any(one.is_counted_on for one in batches)
 
     def describe() -> str:
-        return f"the acknowledgement of {counted(sender.left(), 'record')}: {_why(sender)}"
+        left = sender.left()
+        what = f"the acknowledgement of {counted(left, 'record')}" if left else "the last requests"
+        return f"{what}: {_why(sender)}"
 
     return ClosingWait(
         ending,

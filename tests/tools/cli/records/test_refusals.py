@@ -24,7 +24,7 @@ async def test_a_refused_line_fails_the_command(compression):
         await run(f"{command} --key k", stdin=large)
         refused = await run(command, code=1, stdin=large)  # it has no key
     assert "records may be lost" in refused.err
-    assert "with --acks 1 or all" in refused.err
+    assert "With --acks 1 or all" in refused.err
 
 
 @pytest.mark.process
@@ -98,4 +98,5 @@ async def test_an_invalid_line_does_not_hide_a_refusal():
         cluster.script(ApiKey.PRODUCE, Fault.DROP)
         command = "produce", "t", "--json-lines", "--acks", "0"
         _, _, err = await pegel(cluster, *command, stdin=b'{"value": "a"}\nno JSON\n')
-    assert "--from-line 2; records may be lost" in err
+    assert "records may be lost" in err
+    assert "If you accept that loss, everything up to line 1 is sent" in err

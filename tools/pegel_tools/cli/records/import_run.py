@@ -190,7 +190,9 @@ class ImportRun:
             told.append(f"{earlier} when you continue")
         if later := len(names) - self._finished - 1:
             told.append(f"{counted(later, 'later file')} {'were' if later > 1 else 'was'} not read")
-        return [*told, await self._refusals.finish(self._job.close_timeout or _ABORT_TIMEOUT)]
+        if loss := await self._refusals.finish(self._job.close_timeout or _ABORT_TIMEOUT):
+            told[0] = f"{loss}. If you accept that loss, {told[0]}" if told[0] else loss
+        return told
 
     def _on_acknowledged(self, records: OffsetRange) -> None:
         self.records += records.count

@@ -52,10 +52,10 @@ class RefusalWatch:
                     await asyncio.sleep(poll_interval(self._loop.time() - began))
         if self._failed:
             return (
-                f"records may be lost, because the connection to {joined(sorted(self._failed))} "
-                "has ended. With --acks 0, a broker refuses a record in that way, and drops the "
-                "records behind it. The broker's log has the reason; with --acks 1 or all, this "
-                "command names the reason and the line"
+                f"records may be lost, because {joined(sorted(self._failed))} disconnected. With "
+                "--acks 0, a broker does that when it stops, and when it refuses a record, which "
+                "it notes in its log. With --acks 1 or all, this command retries, or names the "
+                "refused line"
             )
         if silent := sorted({one.address for one in (*self._unasked, *self._asked)}):
             return (
@@ -98,4 +98,4 @@ class RefusalWatch:
     def _on_failed(self, connection: Connection) -> None:
         if connection.address not in self._failed:
             self._failed.add(connection.address)
-            self._tell(f"the connection to {connection.address} has ended, so records may be lost")
+            self._tell(f"{connection.address} disconnected, so records may be lost")
