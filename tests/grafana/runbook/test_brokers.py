@@ -185,9 +185,9 @@ def test_a_dedicated_controller_is_down(trial: Trial, tmp_path: Path) -> None:
 def start_a_stuck_move(trial: Trial, stage: Scene) -> None:
     trial.on(stage)
     trial.names(stage.another())
-    trial.run("pegel topics create slow --partitions 1 --replication 1")
+    trial.run("pegel topics create slow --partitions 1 --replication 2")
     trial.run("seq 3000000 | pegel produce slow")
-    trial.run("pegel topics alter slow --replication 2 --limit 1B/s > /dev/null 2>&1 &")
+    trial.run("pegel topics alter slow --replication 3 --limit 1B/s > /dev/null 2>&1 &")
 
 
 @tries(
