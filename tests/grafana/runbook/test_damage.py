@@ -129,5 +129,6 @@ def test_the_only_replica_is_corrupt(trial: Trial, stage: Scene) -> None:
         trial.do(step)
     stage.cluster.restart(leader)
     trial.clears()
-    trial.sees("pegel consume only --from-beginning --exit-at-end | wc -l", "^100$")
+    # The journal gives the later half back, unless a checkpoint has emptied it before the kill.
+    trial.sees("pegel consume only --from-beginning --exit-at-end | wc -l", "^[12]00$")
     _fill(stage, "only")

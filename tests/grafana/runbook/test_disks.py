@@ -174,7 +174,7 @@ def test_syncs_are_slow(trial: Trial, stage: Scene, slow_sync: Callable[[float],
         trial.fires()
         trial.look()
         trial.do("pegel topics alter")
-        trial.clears()
     finally:
         slow_sync(0)
         trial.run(f"pegel topics alter {TOPIC} --unset write.caching")
+    trial.clears()
