@@ -102,7 +102,9 @@ def main(modules: Sequence[str]) -> None:
         for path in modules:
             stack.enter_context(rewritten(path, probes.added_to(path)))
         _HITS.write_bytes(bytes(len(probes.names)))
-        pytest.main(FIRST_TIER, plugins=[_Recorder(modules, probes.names)])
+        ending = pytest.main(FIRST_TIER, plugins=[_Recorder(modules, probes.names)])
+    if ending == pytest.ExitCode.INTERRUPTED:  # with some tests missing, mutants seem to survive
+        sys.exit("not all tests have run; the same command continues with the others")
 
 
 if __name__ == "__main__":
