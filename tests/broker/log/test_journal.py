@@ -430,3 +430,18 @@ async def check_start(disk, counts, contents):
         assert b"".join(batches).startswith(found)
         assert found.startswith(b"".join(batches[:count]))
     harness.kill()
+
+
+@pytest.mark.parametrize("earlier_rounds", range(1, 10))
+@with_small_files
+async def test_the_older_file_is_replayed_first_whatever_its_name(earlier_rounds):
+    harness, _, log = await started(*[10] * earlier_rounds)
+    harness.queues.hold("log-bulk-sync")
+    await write(log, *[10] * 4)
+    assert (await after_power_cut(harness)).log_end_offset == earlier_rounds + 4
+
+
+async def test_a_clean_stop_closes_the_journals_files():
+    harness, manager, _ = await started(10)
+    await manager.close()
+    assert harness.disk.open_files == 0

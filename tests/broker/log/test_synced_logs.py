@@ -343,3 +343,15 @@ async def test_a_directory_without_synced_logs_has_no_list():
     host = await with_a_record(settings=CACHING)
     await host.logs.close()
     assert not host.disk.exists(f"{PATH}/{SYNCED_LOGS_FILE}")
+
+
+@pytest.mark.parametrize("is_torn", [False, True])
+@promptly
+async def test_a_directory_with_an_invalid_end_may_have_lost_records(is_torn):
+    host = await with_a_record()
+    host.lose_power()
+    if is_torn:
+        host.disk.write_file(SEGMENT, host.disk.read_file(SEGMENT) + bytes(batch())[:30])
+    await host.start(rebooted=True, in_sync=False)
+    assert host.log.log_end_offset == 1
+    assert host.logs.has_lost_nothing is not is_torn

@@ -227,3 +227,12 @@ def test_a_session_ends_with_the_connection_that_last_used_it() -> None:
     assert list(cache._sessions) == [moved]
     cache.on_disconnected("new")
     assert not len(cache)
+
+
+def test_only_its_follower_can_confirm_records_in_a_session():
+    cache = FetchSessionCache(random.Random(1))
+    of_follower = cache.resolve(0, 0, [_item(0)], [], follower=True, now=0.0, peer="a:1").session_id
+    of_consumer = cache.resolve(0, 0, [_item(0)], [], follower=False, now=0, peer="b:1").session_id
+    assert cache.of_follower(of_follower, "a:1") is not None
+    assert cache.of_follower(of_follower, "b:1") is None
+    assert cache.of_follower(of_consumer, "b:1") is None

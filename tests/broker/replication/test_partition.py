@@ -365,3 +365,16 @@ def test_a_follower_with_nothing_to_fetch_is_caught_up_until_the_log_grows() -> 
     _fetch(core, 1001.0, 2, 6, 6)
     core.on_append(1020.0, 6)
     assert core.wanted_isr(1000.5 + LAG, 7, LAG) == (1, 2)
+
+
+def test_only_a_follower_that_began_to_sync_in_the_isr_counts_as_stalled():
+    core = _leader(isr=(1, 2), end=10)
+    for replica in (2, 3):
+        core.on_fetch(1.0, replica, 50 + replica, 10, 0, 10, stored_offset=5)
+    assert core.stalled_followers(since=2.0, stored_offset=10) == [2]
+    assert core.stalled_followers(since=0.5, stored_offset=10) == []
+    assert core.stalled_followers(since=2.0, stored_offset=5) == [], "the leader is as slow"
+    core.update(1.5, _state(1, isr=(1,), version=1), 10, 0)
+    assert core.stalled_followers(since=2.0, stored_offset=10) == [2]
+    assert core.on_stored(3.0, 2, 52, 10, 10, 10)
+    assert core.stalled_followers(since=4.0, stored_offset=10) == []

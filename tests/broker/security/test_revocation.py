@@ -90,6 +90,12 @@ async def test_a_node_secret(text):
         await until(lambda: connection.closed, "the connection is closed")
         assert (await join(REVOKED), await join(None)) == (None, None)
         assert (await join(KEPT) is not None) == (KEPT in (text or ""))
+        replace(node, "/secret", "a secret that is added later\n")
+        await until(lambda: join("a secret that is added later"))
+
+
+def test_bytes_that_are_not_utf_8_hide_no_other_line():
+    assert "kept" in revocation.remaining_lines(lambda _: b"# f\xfcr alle\nkept\n", "/secret")
 
 
 @pytest.mark.parametrize(
