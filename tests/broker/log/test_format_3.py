@@ -11,6 +11,7 @@ import pytest
 from pegel_bench.chaos.releases import RELEASES, Release, missing
 
 # Runs in both releases: prints what the log knows, appends to it, prints that again, and is killed.
+# Its appends are too large for the journal, which the earlier release would refuse.
 PROGRAM = """
 import asyncio, os, sys, uuid
 from pegel.protocol.record_batch.control import EndMarker
@@ -23,10 +24,6 @@ def show(log):
     print(log.offline, log.log_end_offset, log.producers.describe(), state.aborted.hex(),
           log.epochs.entries(), log.segments[-1].max_timestamp, flush=True)
 
-# Without a journal, as with large batches: the earlier release refuses a directory that has one.
-if syncing := sys.modules.get("pegel_broker.log.write.syncing"):
-    syncing.ENTRY_BATCH_BYTES_MAX = 0
-
 async def main(path, first):
     manager = LogManager(real_world(), [path])
     await manager.start("cluster", 1)
@@ -37,7 +34,7 @@ async def main(path, first):
         asked = log.producers.begin_verification(producer, 0, sequence, 0, has_own_epoch=False)
         if asked is not None:
             asked.grant(0)
-        batch = encode_batch([b"x" * 500], timestamps=1000 + number, producer_id=producer,
+        batch = encode_batch([b"x" * 5000], timestamps=1000 + number, producer_id=producer,
                              producer_epoch=0, base_sequence=sequence, transactional=True)
         log.append_as_leader(batch, number // 5, 1000)
         if number % 4 == 0:
