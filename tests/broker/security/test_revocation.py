@@ -166,6 +166,16 @@ async def test_a_certificate_authority(files, monkeypatch):
         other.close()
 
 
+def test_an_invalid_certificate_of_an_exporter_keeps_no_authority_trusted(tmp_path):
+    (file := tmp_path / "ca.pem").write_text(OURS)
+    (certificate := tmp_path / "own.pem").write_text(Path(NODE).read_text())
+    contexts = page_contexts(str(certificate), str(file))
+    assert contexts().get_ca_certs()
+    certificate.write_text(OURS)  # it has no key
+    file.write_text("")
+    assert not contexts().get_ca_certs()
+
+
 def test_the_authority_of_an_exporter_or_a_registry(tmp_path):
     (file := tmp_path / "ca.pem").write_text(OURS)
     contexts = page_contexts(NODE, str(file))

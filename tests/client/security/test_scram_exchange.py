@@ -53,6 +53,13 @@ def test_both_ends_send_the_example_of_rfc_7677():
     client.verify(last)
 
 
+def test_both_ends_escape_commas_and_equals_signs_in_a_name():
+    client, server = ScramClient(SHA256, "a,b=2C", "pencil", "own"), server_of("a,b=2C")
+    assert client.first() == "n,,n=a=2Cb=3D2C,r=own"
+    server.step(client.final(server.step(client.first().encode()).decode()).encode())
+    assert server.user == "a,b=2C"
+
+
 @pytest.mark.parametrize("mechanism", list(Mechanism))
 def test_the_client_logs_in_at_an_independent_server(mechanism):
     theirs = scramp.ScramMechanism(mechanism.sasl_name)
