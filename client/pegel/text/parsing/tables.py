@@ -12,7 +12,8 @@ from typing import NamedTuple
 CELL_MAX = 95 * 1024 * 1024
 # The first line may specify the separator, for Excel.
 _NAMED = re.compile(r"sep=(.)\r?\n", re.IGNORECASE)
-_HEADER = re.compile(r'[\r\n]*((?:"(?:[^"]|"")*+"|[^"\r\n])*+)')
+# The outer repetition is not possessive, because Python 3.11.2 would then take an unclosed quote.
+_HEADER = re.compile(r'[\r\n]*((?:"(?:[^"]|"")*+"|[^"\r\n]++)*)')
 _QUOTED = re.compile(r'"(?:[^"]|"")*+"')
 
 

@@ -23,7 +23,8 @@ _NOT_TEXT = re.compile(r"\s*([-=+@＝＋－＠]|[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]
 _BEFORE_FORMULA = re.compile(
     r'[;\n](?=(?:[^\S\n]|")*+[-=+@＝＋－＠])(?! *-[0-9.,]++(?:[;\r\n]|\Z))'
 )
-_WITHIN_LINES = re.compile(r"(?:[^\r\n\t]|\r(?!\n))++")
+# The outer repetition is not possessive, because Python 3.11.2 would then take the line break too.
+_WITHIN_LINES = re.compile(r"(?:[^\r\n\t]++|\r(?!\n))+")
 
 
 def csv_heading(*, is_terminal: bool) -> bytes:
