@@ -445,3 +445,29 @@ async def test_a_clean_stop_closes_the_journals_files():
     harness, manager, _ = await started(10)
     await manager.close()
     assert harness.disk.open_files == 0
+
+
+async def test_a_deletion_goes_on_once_the_journal_has_room_again():
+    refused = []
+
+    def refuse_once(call, path):
+        if call == "write_at" and "journal" in path and not refused:
+            refused.append(path)
+            raise OSError(errno.ENOSPC, "No space left on device")
+
+    harness, manager, _ = await started(10, 10)
+    harness.disk.fault = refuse_once
+    manager.delete("t", 0)
+    log = manager.create("t", 0, TOPIC_ID)
+    await until(lambda: log.state.has_synced_id)
+    assert refused
+    assert (await after_power_cut(harness)).log_end_offset == 0
+
+
+async def test_the_disk_can_be_tried_again_and_again():
+    harness, manager, _ = await started(10)
+    for _ in range(2):
+        flushes = watch(harness)
+        manager.try_disks()
+        await drain()
+        assert flushes
