@@ -297,3 +297,12 @@ def test_other_objects_are_rejected() -> None:
             TypeError, match="interceptors of a consumer must be ConsumerInterceptors"
         ):
             client.consumer("t", interceptors=[print])
+
+
+async def test_the_asynchronous_send_soon_keeps_the_programs_headers():
+    async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        async with client.producer(interceptors=[Witness()]) as producer:
+            await producer.send_soon("t", b"0", headers=[("a", b"1")])
+        async with client.consumer("t", offset_reset="earliest") as consumer:
+            assert list((await anext(consumer)).headers) == [("a", b"1"), ("by", b"w")]
