@@ -67,7 +67,9 @@ def check_times(client: pegel.Client, history: History) -> Iterator[str]:
     """Records are found by their time, in every partition."""
     wanted_ms = history.time_of(2, 3)
     for partition, end in history.ends.items():
-        with client.consumer(partitions=[(names.EVENTS, partition)]) as consumer:
+        place = (names.EVENTS, partition)
+        # The record at that time may be an aborted one.
+        with client.consumer(partitions=[place], isolation="read_uncommitted") as consumer:
             consumer.seek_to_time(wanted_ms)
             batch = consumer.next_batch(timeout=_READ_WAIT)
         found = batch.offsets[0] if batch else -1
