@@ -17,7 +17,7 @@ from pegel_deploy.kubernetes import Options
 from pegel_deploy.local_cluster.layout import new_cluster_id
 
 SETTINGS_FILE = "server.properties"
-# Only its tag shows that an image has the earlier release, as after a rollback.
+# After a rollback, the pods run 0.8.0. This command can tell that only from the image's tag.
 _TAG_OF_0_8 = re.compile(r":v?0\.8\b")
 
 

@@ -169,7 +169,7 @@ class Connection:
         # The peer closed or reset the connection.
         self.hung_up = False
         self.on_hung_up: Callable[[], None] = lambda: None
-        # Called by ``retire``, and may send a last request.
+        # ``retire`` calls this function first, so that the function can still send a request.
         self.on_retiring: Callable[[], None] = lambda: None
         # Why the TLS connection failed, or why TLS is required.
         self.refused: HandshakeError | None = None

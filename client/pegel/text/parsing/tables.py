@@ -12,7 +12,8 @@ from typing import NamedTuple
 CELL_MAX = 95 * 1024 * 1024
 # The first line may specify the separator, for Excel.
 _NAMED = re.compile(r"sep=(.)\r?\n", re.IGNORECASE)
-# The outer repetition is not possessive, because Python 3.11.2 would then take an unclosed quote.
+# The outer repetition must not be possessive: a bug in Python 3.11.2 would then let the match
+# include a quote that is never closed.
 _HEADER = re.compile(r'[\r\n]*((?:"(?:[^"]|"")*+"|[^"\r\n]++)*)')
 _QUOTED = re.compile(r'"(?:[^"]|"")*+"')
 

@@ -23,7 +23,8 @@ _NOT_TEXT = re.compile(r"\s*([-=+@＝＋－＠]|[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]
 _BEFORE_FORMULA = re.compile(
     r'[;\n](?=(?:[^\S\n]|")*+[-=+@＝＋－＠])(?! *-[0-9.,]++(?:[;\r\n]|\Z))'
 )
-# The outer repetition is not possessive, because Python 3.11.2 would then take the line break too.
+# The outer repetition must not be possessive: a bug in Python 3.11.2 would then let the match
+# include the line break that should end it.
 _WITHIN_LINES = re.compile(r"(?:[^\r\n\t]++|\r(?!\n))+")
 
 

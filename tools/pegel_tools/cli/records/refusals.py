@@ -1,8 +1,8 @@
 """Finds out whether brokers have refused writes with acks=0, to which they send no response.
 
 A broker refuses such a write by closing the connection, but it also closes connections that are
-idle, and all of them when it stops. A barrier behind the writes tells the two cases apart, because
-a broker answers that request only once it has accepted the writes.
+idle, and all of them when it stops. To tell these cases apart, the command sends a *barrier*: a
+request that a broker answers only once it has accepted the writes before that request.
 """
 
 from __future__ import annotations
@@ -19,12 +19,16 @@ from pegel.protocol.schema import Message
 from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.text.plurals import joined
 
-# Seconds between the barriers of an import that is still running.
+# While records are being written, each connection gets a barrier at this interval, in seconds.
 _ASK_EVERY = 1.0
 
 
 class RefusalWatch:
-    """Never holds up a write. ``tell`` gets a note when a connection fails during the import."""
+    """Sends barriers behind writes, without delaying later writes.
+
+    Args:
+        tell: prints a warning; it is called when a connection fails during the import.
+    """
 
     def __init__(self, tell: Callable[[str], None]) -> None:
         self._tell = tell
