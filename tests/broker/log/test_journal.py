@@ -447,6 +447,18 @@ async def test_a_clean_stop_closes_the_journals_files():
     assert harness.disk.open_files == 0
 
 
+async def test_a_stopped_journal_begins_no_round():
+    harness, _, log = await started(10)
+    flushes = watch(harness)
+    log.append_as_leader(batch(), 0, NOW)
+    stopped = log.checkpoints.directory.journal
+    stopped.stop()
+    stopped.hurry()
+    await drain()
+    assert not flushes
+    assert log.checkpoints.directory.offline is None
+
+
 async def test_a_deletion_goes_on_once_the_journal_has_room_again():
     refused = []
 

@@ -27,6 +27,15 @@ def begin():
     producer.begin_transaction()
     producer.send("t", b"last")
 """
+_HANDLED = """
+send()
+try:
+    client.close()
+except pegel.PegelError:
+    pass
+else:
+    sys.exit("no error")
+"""
 _IN_CHILD = """
 if __name__ == "__main__":
     child = multiprocessing.get_context({!r}).Process(target=send)
@@ -43,6 +52,7 @@ if __name__ == "__main__":
         ("send()", True, 120),
         ("send(); sys.exit(0)", True, 120),
         ("send(); 1 / 0", True, 1),
+        (_HANDLED, True, 0),
         (_IN_CHILD.format("fork"), False, 0),
         (_IN_CHILD.format("fork"), True, 120),
         (_IN_CHILD.format("spawn"), True, 120),
@@ -54,6 +64,7 @@ if __name__ == "__main__":
         "lost",
         "exit(0)",
         "exception",
+        "handled",
         "stored by a fork",
         "fork",
         "spawn",
