@@ -218,7 +218,7 @@ class ValidationQueue:
             self._append(replica, outcome.result())
         self._append_checked(replica)
         has_room = self._bytes <= CROWDED_BYTES // 2
-        for peer in [p for p in self._awaiting_room if has_room or p not in self._batches_by_peer]:
+        for peer in [p for p in self._awaiting_room if has_room or not self.has_batches_of(p)]:
             for resume in self._awaiting_room.pop(peer, ()):
                 resume()
 

@@ -410,10 +410,12 @@ class Connection:
     def send_barrier(self, on_answer: OnAnswer) -> None:
         """Send a request that the broker answers once it has accepted all earlier requests.
 
+        This method is only for connections that carry writes with acks=0. It ends the watch for
+        lost packets, which in an outage would discard writes that TCP can still deliver.
+
         Raises:
             ConnectionFailedError: already closed.
         """
-        # In an outage of the network, ``_watch`` would discard writes that TCP can still deliver.
         self._needs_watch = False
         self.send_to(on_answer, _greeting(), self.greeting)
 

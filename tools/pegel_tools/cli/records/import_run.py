@@ -33,8 +33,8 @@ if TYPE_CHECKING:
 _DELIVERY_TIMEOUT_MIN = 600.0
 # The seconds that brokers allow a transaction by default, and what clients ask for by default.
 _TRANSACTION_LONGEST, _TRANSACTION_USUAL = 900.0, 60.0
-# Seconds for the abort of a failed import; a container is killed ten seconds after a signal.
-_ABORT_TIMEOUT = 2.5
+# Seconds for each last step of a failed import; a container is killed ten seconds after a signal.
+_LAST_STEP_TIMEOUT = 2.5
 _SHOW_AFTER, _SHOW_EVERY = 1.0, 0.5
 
 OpenInput = Callable[[str], tuple[InputLines, "Split"]]
@@ -164,7 +164,7 @@ class ImportRun:
                 f"{self._topic} --offset -1 --exit-at-end`"
             )
         with suppress(PegelError, TimeoutError):  # then the brokers abort it after its timeout
-            async with time_limit(_ABORT_TIMEOUT):
+            async with time_limit(_LAST_STEP_TIMEOUT):
                 await self._producer.abort_transaction()
         if job is not None:
             job.close_timeout = 0.0
@@ -190,7 +190,7 @@ class ImportRun:
             told.append(f"{earlier} when you continue")
         if later := len(names) - self._finished - 1:
             told.append(f"{counted(later, 'later file')} {'were' if later > 1 else 'was'} not read")
-        if loss := await self._refusals.finish(self._job.close_timeout or _ABORT_TIMEOUT):
+        if loss := await self._refusals.finish(self._job.close_timeout or _LAST_STEP_TIMEOUT):
             told[0] = f"{loss}. If you accept that loss, {told[0]}" if told[0] else loss
         return told
 
