@@ -470,6 +470,8 @@ def _authentication_problems(settings: Mapping[str, str]) -> Iterator[str]:
         )
     if "none" in ways and len(ways) > 1:
         yield "http.authentication=none lets everybody in, so it cannot be combined with other ways"
+    elif listed and "none" in ways:
+        yield "http.authentication=none asks for no token from http.tokens.file: remove one of them"
     elif listed and ways and "bearer" not in ways:
         yield "http.tokens.file is set, but http.authentication does not include bearer: add it"
 

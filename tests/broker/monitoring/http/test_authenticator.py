@@ -82,6 +82,7 @@ async def test_a_missing_token_file_stops_the_node() -> None:
         ({"http.authentication": "password"}, "choose one of basic, bearer, certificate"),
         ({"http.authentication": "bearer"}, "needs tokens to accept"),
         ({"http.tokens.file": "/t", "http.authentication": "basic"}, "does not include bearer"),
+        ({"http.tokens.file": "/t", "http.authentication": "none"}, "remove one of them"),
         ({"http.authentication": "none,basic"}, "cannot be combined"),
         ({"http.authentication": "basic,certificate"}, "needs encrypted pages"),
         (
