@@ -17,7 +17,8 @@ from pegel_deploy.kubernetes import Options
 from pegel_deploy.local_cluster.layout import new_cluster_id
 
 SETTINGS_FILE = "server.properties"
-# After a rollback, the pods run 0.8.0. This command can tell that only from the image's tag.
+# Matches an image of release 0.8, which does not sync by default and so gets another note on power
+# failures. Users name such an image for a rollback, and only its tag shows the release.
 _TAG_OF_0_8 = re.compile(r":v?0\.8\b")
 
 

@@ -68,7 +68,7 @@ def check_times(client: pegel.Client, history: History) -> Iterator[str]:
     wanted_ms = history.time_of(2, 3)
     for partition, end in history.ends.items():
         place = (names.EVENTS, partition)
-        # The record at that time may be an aborted one.
+        # The wanted record may be in an aborted transaction, which read_committed would skip.
         with client.consumer(partitions=[place], isolation="read_uncommitted") as consumer:
             consumer.seek_to_time(wanted_ms)
             batch = consumer.next_batch(timeout=_READ_WAIT)

@@ -33,7 +33,8 @@ if TYPE_CHECKING:
 _DELIVERY_TIMEOUT_MIN = 600.0
 # The seconds that brokers allow a transaction by default, and what clients ask for by default.
 _TRANSACTION_LONGEST, _TRANSACTION_USUAL = 900.0, 60.0
-# Seconds for each last step of a failed import; a container is killed ten seconds after a signal.
+# How long a failed import waits for its transaction's abort, or for brokers to accept its writes
+# with acks=0, in seconds. The wait is short, because a container has only ten seconds to stop.
 _LAST_STEP_TIMEOUT = 2.5
 _SHOW_AFTER, _SHOW_EVERY = 1.0, 0.5
 

@@ -24,7 +24,7 @@ _ASK_EVERY = 1.0
 
 
 class RefusalWatch:
-    """Sends barriers behind writes, without delaying later writes.
+    """Finds refused writes by sending a barrier after them. No write waits for the response.
 
     Args:
         tell: prints a warning; it is called when a connection fails during the import.
