@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import time
-
-from dev.measure.turns.site import PARTITIONS, PASSWORD, USER, WAIT_MS, Site
+from dev.measure.turns.site import PARTITIONS, PASSWORD, USER, WAIT_MS, Site, batch
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.record_batch.encode import encode_batch
 from pegel.security.acl.rules import Operation, Permission, Resource
 from pegel_controller.control import credentials
 
@@ -20,15 +17,6 @@ _EVERY_ACL = {
     "operation": _ANY,
     "permission_type": _ANY,
 }
-
-
-def _batch(records: int = 1, base_offset: int = 0) -> bytearray:
-    return encode_batch(
-        [b"x"] * records,
-        keys=[b"k"] * records,
-        timestamps=int(time.time() * 1000),
-        base_offset=base_offset,
-    )
 
 
 async def log_in(site: Site) -> None:
@@ -52,7 +40,7 @@ async def create(site: Site) -> None:
     ]
     created = await site.measure("CreateTopics", topics=wanted)
     site.topic_ids = {topic.name: topic.topic_id for topic in created.topics}
-    data = site.partitions(records=_batch(5))
+    data = site.partitions(records=batch(5))
     await site.measure("Produce", "first", acks=-1, timeout_ms=WAIT_MS, topic_data=data)
     await site.measure("Produce", acks=-1, timeout_ms=WAIT_MS, topic_data=data)
 
@@ -84,7 +72,7 @@ async def replay(site: Site) -> None:
     offsets = range(site.count(1_500))
     with site.measuring("RestoreRecords", ""):
         for first in offsets[::500]:
-            batches = b"".join(_batch(base_offset=n) for n in offsets[first:][:500])
+            batches = b"".join(batch(base_offset=n) for n in offsets[first:][:500])
             for number in range(PARTITIONS):
                 await site.ask(
                     "RestoreRecords",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from dev.measure.turns.site import WAIT_MS, Site
+from dev.measure.turns.site import WAIT_MS, Site, batch
 
 
 async def find(site: Site) -> None:
@@ -14,9 +14,13 @@ async def find(site: Site) -> None:
 
 
 async def offsets(site: Site) -> None:
-    groups, few = site.names("group", 100), site.partitions(site.topics[:10], committed_offset=1)
-    for group in groups:
-        await site.ask("OffsetCommit", group_id=group, topics=few)
+    groups, read = site.names("group", 100), site.topics[:10]
+    # Each group lags by another amount, so that no two share the work of finding their lag.
+    backlog = site.partitions(read, records=batch(len(groups)))
+    await site.ask("Produce", acks=-1, timeout_ms=WAIT_MS, topic_data=backlog)
+    for offset, group in enumerate(groups, 1):
+        commits = site.partitions(read, committed_offset=offset)
+        await site.ask("OffsetCommit", group_id=group, topics=commits)
     await site.measure("OffsetCommit", group_id="wide", topics=site.partitions(committed_offset=1))
     await site.measure(
         "OffsetFetch", "all groups", groups=[{"group_id": g, "topics": None} for g in groups]

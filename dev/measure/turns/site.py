@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import json
+import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager, closing
 from typing import Any
@@ -14,6 +15,7 @@ from dev.support.node import RawClient
 from pegel.protocol.api_keys import APIS
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages import REQUESTS, RESPONSES
+from pegel.protocol.record_batch.encode import encode_batch
 from pegel.protocol.schema import StructType
 from pegel_broker.network.error_codes import count_errors
 
@@ -110,6 +112,15 @@ class Site:
                 if b" 200 " not in status:
                     raise CaseError(f"{target} returned {status!r}: {await reader.read(400)!r}")
                 return await (reader.readuntil(until) if until else reader.read())
+
+
+def batch(records: int = 1, base_offset: int = 0) -> bytearray:
+    return encode_batch(
+        [b"x"] * records,
+        keys=[b"k"] * records,
+        timestamps=int(time.time() * 1000),
+        base_offset=base_offset,
+    )
 
 
 def encoded(text: str) -> str:
