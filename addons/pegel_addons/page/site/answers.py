@@ -16,6 +16,8 @@ from pegel.metrics.access import Access
 from pegel.metrics.http_types import Page
 from pegel.monitoring.lag import total_lag
 from pegel.protocol.shared_state import ELECTIONS
+from pegel.runtime.scheduling.steps import Steps
+from pegel.runtime.scheduling.turns import completed
 from pegel.schemas.reader import Schemas
 from pegel.types import CommittedOffset, TopicPartition
 from pegel_addons.locks.cli.waiting import Place, lock_queues
@@ -127,11 +129,21 @@ async def _groups(client: AsyncClient, given: Arguments) -> Told:
     """With ``topic``, only the groups that read it, and only their lag in that topic."""
     topic, gaps = given.text("topic", ""), Gaps()
     survey = GroupSurvey(client._cluster, client.admin._group_kinds, TIMEOUT, gaps)
-    found = [_group_summary(group, topic) for group in await survey.groups(())]
+    groups = await survey.groups(())
     return {
-        "groups": [group for group in found if group["topics"] or not topic],
+        "groups": await completed(_group_summaries(groups, topic)),
         "unchecked": gaps.document(),
     }
+
+
+def _group_summaries(groups: Sequence[SurveyedGroup], topic: str) -> Steps[list[Told]]:
+    found = []
+    for group in groups:
+        summary = _group_summary(group, topic)
+        if summary["topics"] or not topic:
+            found.append(summary)
+        yield 1 + len(group.lags)
+    return found
 
 
 def _group_summary(group: SurveyedGroup, topic: str) -> Told:

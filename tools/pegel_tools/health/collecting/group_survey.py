@@ -28,11 +28,16 @@ from pegel.protocol.messages.offset_fetch import (
     OffsetFetchRequestGroup,
     OffsetFetchResponse,
 )
+from pegel.runtime.scheduling.steps import Steps
+from pegel.runtime.scheduling.turns import completed
 from pegel.types import TopicPartition
 from pegel_tools.health.collecting.gaps import Gaps
 
 _GROUPS_AT_ONCE = 200
 _NOWHERE = GroupPosition(-1, None)
+
+_Positions = dict[TopicPartition, GroupPosition]
+_Places = dict[TopicPartition, set[int]]  # the offsets at which groups stand in each partition
 
 
 @dataclass(slots=True)
@@ -41,7 +46,7 @@ class SurveyedGroup:
 
     listing: GroupListing
     description: GroupDescription | None = None
-    positions: dict[TopicPartition, GroupPosition] | None = None
+    positions: _Positions | None = None
     lags: dict[TopicPartition, int | None] = field(default_factory=dict)
 
 
@@ -165,9 +170,16 @@ class GroupSurvey:
 
     async def _add_lags(self, groups: Sequence[SurveyedGroup], metadata: MetadataResponse) -> None:
         counts = {t.name or "": len(t.partitions) for t in metadata.topics}
-        read = [_partitions_of(group, counts) for group in groups]
-        places = sorted({RecordAt(tp, at.start) for one in read for tp, at in one.items()})
+        read, places = await completed(_positions(groups, counts))
         unread = await self._unread(places, metadata)
+        await completed(self._note_lags(groups, read, unread))
+
+    def _note_lags(
+        self,
+        groups: Sequence[SurveyedGroup],
+        read: Sequence[_Positions],
+        unread: Mapping[RecordAt, int],
+    ) -> Steps[None]:
         for group, positions in zip(groups, read, strict=True):
             # Without a position, a group of another kind gets only records that are yet to come.
             is_other_kind = group.listing.type.lower() in self._kinds
@@ -176,12 +188,10 @@ class GroupSurvey:
                 group.lags[tp] = unread.get(RecordAt(tp, at.start)) if left is None else left
                 if group.lags[tp] is None:
                     self._gaps.add("lag", f"{tp} has no leader that responds")
+            yield 1 + len(positions)
 
-    async def _unread(
-        self, places: Sequence[RecordAt], metadata: MetadataResponse
-    ) -> dict[RecordAt, int]:
-        wanted = {place.partition for place in places}
-        leaders = {tp: leader for tp, leader in leaders_in(metadata).items() if tp in wanted}
+    async def _unread(self, places: _Places, metadata: MetadataResponse) -> dict[RecordAt, int]:
+        leaders = {tp: leader for tp, leader in leaders_in(metadata).items() if tp in places}
         questions = partial(
             LeaderQuestions, self._cluster.pool, self._cluster.random, timeout=self._timeout / 3
         )
@@ -191,20 +201,50 @@ class GroupSurvey:
         )
         watermarks = {tp: Watermarks(starts[tp], ends[tp]) for tp in starts if tp in ends}
         clock = LagClock()
-        searches = cheap_searches(clock.searches(places, watermarks))
+        searches = cheap_searches(await completed(_searches(clock, places, watermarks)))
         # Without the right to read records, the markers of transactions count as lag.
         records = questions(on_error=lambda _error: None)
         clock.note_found(await records.next_records(searches, leaders, at_most=len(searches)))
-        return {
-            at: clock.unread(at, watermarks[at.partition]).records
-            for at in places
-            if at.partition in watermarks
-        }
+        return await completed(_unread_records(clock, places, watermarks))
 
 
-def _partitions_of(
-    group: SurveyedGroup, counts: Mapping[str, int]
-) -> dict[TopicPartition, GroupPosition]:
+def _positions(
+    groups: Sequence[SurveyedGroup], counts: Mapping[str, int]
+) -> Steps[tuple[list[_Positions], _Places]]:
+    """Return the positions of each group, and the places at which any group stands."""
+    read: list[_Positions] = []
+    places: _Places = {}
+    for group in groups:
+        read.append(_partitions_of(group, counts))
+        for tp, at in read[-1].items():
+            places.setdefault(tp, set()).add(at.start)
+        yield 1 + len(read[-1])
+    return read, places
+
+
+def _searches(
+    clock: LagClock, places: _Places, watermarks: Mapping[TopicPartition, Watermarks]
+) -> Steps[dict[RecordAt, range]]:
+    searches: dict[RecordAt, range] = {}
+    for tp in sorted(places):
+        searches |= clock.searches((RecordAt(tp, at) for at in sorted(places[tp])), watermarks)
+        yield len(places[tp])
+    return searches
+
+
+def _unread_records(
+    clock: LagClock, places: _Places, watermarks: Mapping[TopicPartition, Watermarks]
+) -> Steps[dict[RecordAt, int]]:
+    unread: dict[RecordAt, int] = {}
+    for tp, known in watermarks.items():
+        for offset in places[tp]:
+            place = RecordAt(tp, offset)
+            unread[place] = clock.unread(place, known).records
+        yield len(places[tp])
+    return unread
+
+
+def _partitions_of(group: SurveyedGroup, counts: Mapping[str, int]) -> _Positions:
     """The existing partitions that a group has to read, with its position in each."""
     if group.positions is None or group.description is None:
         return {}
