@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from heapq import nsmallest
 
 from pegel.admin.types import PartitionLag
 from pegel.cluster.cluster import Cluster
@@ -55,8 +56,7 @@ async def find_unread(
 def cheap_searches(searches: Mapping[RecordAt, range]) -> dict[RecordAt, range]:
     """Select the searches that are worth a request if no ages are wanted."""
     small = sum(len(offsets) <= _FEW_MARKERS for offsets in searches.values())
-    by_size = sorted(searches.items(), key=lambda search: len(search[1]))
-    return dict(by_size[: small + _MORE_PARTITIONS])
+    return dict(nsmallest(small + _MORE_PARTITIONS, searches.items(), key=lambda one: len(one[1])))
 
 
 def with_losses(
