@@ -14,8 +14,9 @@ async def find(site: Site) -> None:
 
 
 async def offsets(site: Site) -> None:
-    groups, read = site.names("group", 100), site.topics[:10]
-    # Each group lags by another amount, so that no two share the work of finding their lag.
+    groups, read = site.names("group", 100), site.topics[-10:]
+    # Each group lags by a different amount, so that no two share the work of finding their lag.
+    # The backlog is in the last topics, because the cases for queues need short first topics.
     backlog = site.partitions(read, records=batch(len(groups)))
     await site.ask("Produce", acks=-1, timeout_ms=WAIT_MS, topic_data=backlog)
     for offset, group in enumerate(groups, 1):
