@@ -55,8 +55,9 @@ async def find_unread(
 
 def cheap_searches(searches: Mapping[RecordAt, range]) -> dict[RecordAt, range]:
     """Select the searches that are worth a request if no ages are wanted."""
-    small = sum(len(offsets) <= _FEW_MARKERS for offsets in searches.values())
-    return dict(nsmallest(small + _MORE_PARTITIONS, searches.items(), key=lambda one: len(one[1])))
+    small = {at: offsets for at, offsets in searches.items() if len(offsets) <= _FEW_MARKERS}
+    larger = ((at, offsets) for at, offsets in searches.items() if len(offsets) > _FEW_MARKERS)
+    return small | dict(nsmallest(_MORE_PARTITIONS, larger, key=lambda search: len(search[1])))
 
 
 def with_losses(

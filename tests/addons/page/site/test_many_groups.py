@@ -1,4 +1,4 @@
-"""The list of groups is computed in the broker's event loop, and must leave turns to clients."""
+"""The list of groups is computed in the broker's event loop, and must not hold up other clients."""
 
 from __future__ import annotations
 

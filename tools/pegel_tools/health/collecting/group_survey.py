@@ -37,7 +37,7 @@ _GROUPS_AT_ONCE = 200
 _NOWHERE = GroupPosition(-1, None)
 
 _Positions = dict[TopicPartition, GroupPosition]
-_Places = dict[TopicPartition, set[int]]  # the offsets at which groups stand in each partition
+_Places = dict[TopicPartition, set[int]]  # the distinct offsets of all groups in each partition
 
 
 @dataclass(slots=True)
@@ -211,7 +211,7 @@ class GroupSurvey:
 def _positions(
     groups: Sequence[SurveyedGroup], counts: Mapping[str, int]
 ) -> Steps[tuple[list[_Positions], _Places]]:
-    """Return the positions of each group, and the places at which any group stands."""
+    """Return each group's positions, and the distinct offsets in each partition."""
     read: list[_Positions] = []
     places: _Places = {}
     for group in groups:
