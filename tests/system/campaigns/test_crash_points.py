@@ -105,7 +105,7 @@ def test_removing_a_safeguard_of_partition_recovery_is_detected(name: str) -> No
 def test_truncating_synced_records_is_detected(end: partition_log.End) -> None:
     """The check that the log ends too early still fails afterwards, but that is too late."""
     name = "damage in the middle of a log is not truncated like a torn end"
-    with without(SAFEGUARDS[name]), pytest.raises(CrashPointError, match="and was cut"):
+    with without(SAFEGUARDS[name]), pytest.raises(CrashPointError, match="and was changed"):
         partition_log.damage_every_file(end)
 
 
