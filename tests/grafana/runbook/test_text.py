@@ -58,7 +58,8 @@ def test_the_runbook_names_the_port_and_the_paths_of_a_planned_host() -> None:
 
 def test_what_the_runbook_searches_the_journal_for_is_logged() -> None:
     sources = [*(ROOT / "broker").rglob("*.py"), *(ROOT / "controller").rglob("*.py")]
-    code = "".join(path.read_text() for path in sources)
+    # `make tool NAME=mutants` rewrites the sources with single quotes.
+    code = "".join(path.read_text() for path in sources).replace("'", '"')
     searches = re.findall(r"`journalctl -u pegel \| grep (?:'([^']+)'|(\w+))", RUNBOOK.read_text())
     wanted = {(quoted or word).strip() for quoted, word in searches}
     assert len(wanted) > 8
