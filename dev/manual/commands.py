@@ -22,8 +22,8 @@ _HEAD = """\
 [this table](kafka-tools.md) translates Apache Kafka's scripts."""
 # Sentences that the help of many commands has, and that the page has once.
 _PATTERN = (
-    "A name that begins with ^ is a pattern: a regular expression that has to match the beginning "
-    "of a name. Add $ to match the whole name."
+    "A topic name that begins with ^ is a pattern: a regular expression that has to match the "
+    "beginning of a name. Add $ to match the whole name."
 )
 _TIME = "TIME is 10m (ago), 2d, 2026-11-23T20:05, or seconds or milliseconds since 1970."
 _USUAL = (

@@ -14,8 +14,8 @@ from pegel_tools.cli.shared.value_types import PARTITION, PAST_TIME, TIME
 F = TypeVar("F", bound=Callable[..., object])
 
 _PATTERNS = (
-    "A name that begins with ^ is a pattern: a regular expression that has to match the beginning "
-    "of a name. Add $ to match the whole name."
+    "A topic name that begins with ^ is a pattern: a regular expression that has to match the "
+    "beginning of a name. Add $ to match the whole name."
 )
 _TIMES = "TIME is 10m (ago), 2d, 2026-11-23T20:05, or seconds or milliseconds since 1970."
 
