@@ -26,6 +26,7 @@ COMMITS = {
     "0.7.0.dev1": "04387064",
     "0.7.0": "131cf741",
     "0.8.0": "4966fd1ec",
+    "0.9.0": "ae0fd94b9",
 }
 # By data directory format: the first release that wrote it.
 RELEASES = {

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from importlib.metadata import Distribution
 
 # "0.2.0" in the commit that is released, "0.3.0.dev0" from the next one on.
-NUMBER = "0.9.0"
+NUMBER = "0.10.0.dev0"
 
 _COMMIT = re.compile(r"[0-9a-f]{40,64}")
 _SHOWN = 8  # digits of a commit
