@@ -34,6 +34,10 @@ JOURNAL_MARK = (
 )
 # In the folder of a damaged log, this file has the log's entries of the journal.
 UNREPLAYED_FILE = "unreplayed-journal"
+# A journal whose records could not all be replayed is moved to a folder with such a name. There,
+# a checkpoint says where each log ended after the replay. Its topics are written as ``NAME/ID``.
+SET_ASIDE_JOURNAL = re.compile(r"journal\.[0-9a-f]{32}-stray")
+REPLAYED_FILE = "replayed-offsets"
 LEADER_EPOCH_FILE = "leader-epoch-checkpoint"
 # Only Pegel has this file. It holds the checksum of the leader epoch file, if that file has more
 # than ``FEW_EPOCHS`` entries.

@@ -203,6 +203,45 @@ async def test_damage_is_reported_with_what_it_may_have_cost(page_cache_lost, ca
     assert ("may be missing" in caplog.text) == page_cache_lost
 
 
+@pytest.mark.parametrize("place", [10, 2 * BLOCK + 50, 3 * BLOCK + 50, None])
+@pytest.mark.parametrize("page_cache_lost", [False, True])
+async def test_a_journal_is_set_aside_if_it_may_have_the_last_copy(place, page_cache_lost):
+    harness, _, _ = await started(10, 10, 10)
+    harness.lose_power() if page_cache_lost else harness.kill()
+    if place is not None:
+        harness.disk.files[JOURNAL].data[place] ^= 1
+    content = harness.disk.read_file(JOURNAL)
+    for _ in range(2):
+        manager = await harness.manager(page_cache_lost=page_cache_lost)
+        kept = [harness.disk.read_file(f"{path}/journal.a") for path in manager.set_aside()]
+        assert kept == ([content] if page_cache_lost and place else [])
+        await manager.close()
+
+
+@pytest.mark.parametrize("lost", ["id", "folder", "mark"])
+async def test_intact_batches_that_no_log_takes_are_set_aside(lost):
+    harness, _, log = await started(10, 10)
+    log.high_watermark = 2
+    log.checkpoints.write_checkpoints()
+    await drain()
+    harness.kill()
+    if lost == "id":
+        harness.disk.write_file(f"{log.folder}/partition.metadata", b"")
+    elif lost == "folder":
+        harness.disk.remove_tree(log.folder)
+    else:
+        del harness.disk.files[META].data[-len(JOURNAL_MARK) :]
+    (path,) = (await harness.manager()).set_aside()
+    assert harness.disk.exists(f"{path}/journal.a")
+
+
+async def test_the_clean_shutdown_file_of_an_earlier_copy_does_not_hide_the_journal():
+    harness, _, _ = await started(10, 10)
+    harness.lose_power()
+    harness.disk.write_file(f"{PATH}/.kafka_cleanshutdown", b"")
+    assert (await harness.manager(page_cache_lost=True)).get("t", 0).log_end_offset == 2
+
+
 async def test_a_damaged_log_keeps_its_entries_until_it_can_be_loaded():
     harness, _, log = await started(LARGE, 10)
     log.checkpoints.write_checkpoints()

@@ -311,12 +311,12 @@ def _row(moment: Moment, is_damaged: bool) -> list[object]:
 )
 @json_option()
 def salvage(place: str, directories: tuple[Path, ...], everything: bool, as_json: bool) -> None:
-    """Make a new backup from replicas that were set aside, to restore their records.
+    """Make a new backup from replicas or journals that were set aside, to restore their records.
 
     DIRECTORY is a broker's data directory, a copy of it, or the folder of one replica. It is only
-    read, and no cluster is needed. Of several replicas of a partition, the most recent is taken.
-    The files contain no settings and no offsets of groups, so restored topics keep all their
-    records until you change that. Exits with 1 if files are damaged.
+    read, and no cluster is needed. Of several replicas of a partition, the most recent is taken,
+    with what the journal adds to it. The files contain no settings and no offsets of groups, so
+    restored topics keep all their records until you change that. Exits with 1 if files are damaged.
 
     \b
     pegel backup salvage /backup/salvaged /var/lib/pegel    takes *-stray folders

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from pegel.types import TopicPartition
@@ -13,6 +13,7 @@ from pegel_addons.backups.cli.contents import moments, next_number
 from pegel_addons.backups.cli.format import BackupError, Extent, Moment, TopicBackup, encode
 from pegel_addons.backups.cli.log_folders import (
     Contents,
+    Found,
     LogFolder,
     batches_in,
     examine,
@@ -38,11 +39,15 @@ class Salvaged:
     """``taken``: the folder that each partition is from. ``records``: how many each has.
 
     ``missing``: partitions below a topic's highest one, of which there is no folder.
+    ``damage``: the findings in journals. ``left_out``: how many records of a journal are not in the
+    backup, because other records have their offsets.
     """
 
     taken: dict[TopicPartition, Contents]
     records: dict[TopicPartition, int] = field(default_factory=dict)
     missing: list[TopicPartition] = field(default_factory=list)
+    damage: list[str] = field(default_factory=list)
+    left_out: list[tuple[LogFolder, int]] = field(default_factory=list)
 
 
 async def salvage(
@@ -67,7 +72,10 @@ async def salvage(
     if next(moments(store, newest=1), None) is not None:
         raise BackupError("this location already has a backup: use another one")
     try:
-        folders = _choose(find_folders(places), only_strays=only_strays)
+        found = find_folders(places, only_strays=only_strays)
+        folders = _choose(found.folders)
+        if not folders:
+            raise BackupError(_why_nothing(places, found, only_strays=only_strays))
         # Progress counts bytes here, and each is read twice: first to learn what was committed.
         progress = Progress(2 * sum(map(_size, folders)))
 
@@ -75,7 +83,11 @@ async def salvage(
             progress.offsets_done += size
             on_progress(progress)
 
-        done = Salvaged(_best([examine(folder, on_read) for folder in folders]))
+        replicas = [examine(folder, on_read) for folder in folders if not folder.is_journal]
+        done = Salvaged(_best(replicas), damage=found.damage)
+        for folder in folders:
+            if folder.is_journal:
+                _add_journal(done, folder)
         progress.offsets_total = progress.offsets_done + sum(
             _size(contents.folder) for contents in done.taken.values()
         )
@@ -101,16 +113,17 @@ async def salvage(
     return done
 
 
-def _choose(found: Sequence[LogFolder], *, only_strays: bool) -> list[LogFolder]:
+def _why_nothing(places: Sequence[Path], found: Found, *, only_strays: bool) -> str:
+    if found.damage:
+        return "; ".join([*found.damage, "no intact record is left that a log has not taken"])
+    if only_strays and find_folders(places).folders:
+        return "no replica has been set aside there; --all takes the others, from a stopped node"
+    return "there are no replicas of topics there: name the data directory of a broker"
+
+
+def _choose(found: Sequence[LogFolder]) -> list[LogFolder]:
     """Raises BackupError."""
-    found = [folder for folder in found if folder.tp.topic not in _INTERNAL]
-    chosen = [folder for folder in found if folder.is_stray or not only_strays]
-    if not chosen:
-        raise BackupError(
-            "no replica has been set aside there; --all takes the others, from a stopped node"
-            if found
-            else "there are no replicas of topics there: name the data directory of a broker"
-        )
+    chosen = [folder for folder in found if folder.tp.topic not in _INTERNAL]
     first: dict[str, LogFolder] = {}
     for folder in chosen:
         if folder.topic_id:
@@ -124,13 +137,29 @@ def _choose(found: Sequence[LogFolder], *, only_strays: bool) -> list[LogFolder]
 
 
 def _size(folder: LogFolder) -> int:
-    return sum(path.stat().st_size for path in folder.segments())
+    journaled = sum(len(one.batch.data) for one in folder.journaled)
+    return journaled + sum(path.stat().st_size for path in folder.segments())
 
 
 def _best(copies: Sequence[Contents]) -> dict[TopicPartition, Contents]:
     """As in an election: the newest leader epoch, then the longest log."""
     ranked = sorted(copies, key=lambda c: (c.folder.tp, c.last_epoch, c.end, not c.damage))
     return {contents.folder.tp: contents for contents in ranked}
+
+
+def _add_journal(done: Salvaged, journal: LogFolder) -> None:
+    """Take the batches of a journal that was not replayed, unless others have their offsets."""
+    folder = journal
+    if (taken := done.taken.get(journal.tp)) is not None:
+        headers = (one.batch.header for one in journal.journaled)
+        lacking = {(header.base_offset, header.crc): header for header in headers}
+        for header, _ in batches_in(taken.folder, on_damage=lambda _known_already: None):
+            lacking.pop((header.base_offset, header.crc), None)
+        if any(offset < taken.end for offset, _ in lacking):
+            done.left_out.append((journal, sum(header.record_count for header in lacking.values())))
+            return
+        folder = replace(taken.folder, journaled=[*taken.folder.journaled, *journal.journaled])
+    done.taken[journal.tp] = examine(folder, on_read=lambda _size: None)
 
 
 async def _copy(

@@ -14,8 +14,8 @@ if TYPE_CHECKING:
 
 
 def report_salvaged(done: Salvaged, place: str, *, as_json: bool) -> None:
-    """Exits with 1 if damaged files have cost records."""
-    damage = [line for contents in done.taken.values() for line in contents.damage]
+    """Exits with 1 if damaged files may have cost records, or a journal's records were left out."""
+    damage = done.damage + [line for contents in done.taken.values() for line in contents.damage]
     if as_json:
         print_json(_document(done))
     else:
@@ -23,10 +23,15 @@ def report_salvaged(done: Salvaged, place: str, *, as_json: bool) -> None:
         for line in damage:
             echo(line)
         echo(f"next: pegel backup restore {shlex.quote(place)} --dry-run")
+    if done.left_out:
+        fail(
+            "some records of a journal are not in this backup, because others have their offsets: "
+            f"salvage {done.left_out[0][0].path} alone, into another location"
+        )
     if damage:
         fail(
-            f"{counted(len(damage), 'damaged file')}: the backup contains everything that could "
-            "be read"
+            f"{counted(len(damage), 'finding')} of damage: the backup contains everything that "
+            "could be read"
         )
 
 
@@ -41,6 +46,8 @@ def _print(done: Salvaged) -> None:
     for tp, contents in done.taken.items():
         if contents.in_doubt:
             echo(f"{tp}: left out {counted(contents.in_doubt, 'record')} of open transactions")
+    for journal, count in done.left_out:
+        echo(f"{journal.tp}: left out {counted(count, 'record')} of the journal in {journal.path}")
 
 
 def _document(done: Salvaged) -> dict[str, object]:
@@ -58,4 +65,18 @@ def _document(done: Salvaged) -> dict[str, object]:
         for tp, contents in done.taken.items()
     ]
     missing = [{"topic": tp.topic, "partition": tp.partition} for tp in done.missing]
-    return {"partitions": partitions, "missing": missing}
+    left_out = [
+        {
+            "topic": one.tp.topic,
+            "partition": one.tp.partition,
+            "records": n,
+            "folder": str(one.path),
+        }
+        for one, n in done.left_out
+    ]
+    return {
+        "partitions": partitions,
+        "missing": missing,
+        "journal_damage": done.damage,
+        "left_out": left_out,
+    }

@@ -6,7 +6,7 @@ retention or compaction, and it can be repeated. Everything here blocks.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from uuid import UUID
@@ -38,7 +38,7 @@ class JournaledBatches:
 
     Attributes:
         was_kept: see ``keep``.
-        report: takes a finding of damage.
+        report: takes the finding that batches could not be replayed.
     """
 
     folder: str
@@ -99,11 +99,13 @@ def _continue(segment: File, end: int, stretch: Stretch) -> bool:
 class FoundJournal:
     """What a journal has for each log, by the log's key, oldest first.
 
-    ``damage`` names each place at which synced records may be missing.
+    ``damage`` names each place at which synced records may be missing. ``has_left_overs`` says
+    that there are intact batches which no log has taken.
     """
 
     stretches: dict[bytes, list[Stretch]] = field(default_factory=dict)
     damage: list[str] = field(default_factory=list)
+    has_left_overs: bool = False
     _without_id: dict[str, int] = field(default_factory=dict)  # partitions, by their folders
 
     def take(self, disk: Disk, folder: str, topic_id: UUID, partition: int) -> JournaledBatches:
@@ -116,17 +118,25 @@ class FoundJournal:
             kept.read_file(path, data, _ONLY_LAP)
         self.damage += kept.damage
         stretches = kept.stretches.get(key, []) + self.stretches.pop(key, [])
-        return JournaledBatches(folder, key, stretches, data is not None, self.damage.append)
+        return JournaledBatches(folder, key, stretches, data is not None, self._on_left_over)
 
-    def check_untaken(self) -> None:
+    def _on_left_over(self, finding: str) -> None:
+        self.damage.append(finding)
+        self.has_left_overs = True
+
+    def check_untaken(self, vanished: Iterable[tuple[str, int]]) -> None:
         """Report the batches that no log has taken, if they may belong to a log without an id.
 
-        Any others belong to deleted replicas.
+        The ``vanished`` logs have lost their ids with their folders. Any other batches belong to
+        deleted replicas.
         """
         partitions = set(map(journal_format.partition_of, self.stretches))
         for folder, partition in self._without_id.items():
             if partition in partitions:
-                self.damage.append(f"{folder} has lost its topic id, so it was not replayed")
+                self._on_left_over(f"{folder} has lost its topic id, so it was not replayed")
+        for topic, partition in vanished:
+            if partition in partitions:
+                self._on_left_over(f"{topic}-{partition} has no folder, so it was not replayed")
 
     def read_file(self, path: str, data: bytes, lap: Lap) -> None:
         for found in journal_format.read_entries(data, lap):
@@ -162,5 +172,5 @@ def read_journal(disk: Disk, path: str) -> FoundJournal:
     elif journal.stretches:
         # A release without a journal may have truncated or replaced the logs since.
         problem = f"{path}: the journal was not replayed before meta.properties was replaced"
-        return FoundJournal(damage=[problem])
+        return FoundJournal(damage=[problem], has_left_overs=True)
     return journal

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from pegel.runtime.disks.disk import Disk
 from pegel_broker.log.checkpoint_files import (
     DELETED_DIRECTORY_SUFFIX,
+    SET_ASIDE_JOURNAL,
     STRAY_DIRECTORY_SUFFIX,
     parse_directory_name,
     renamed_directory_ending,
@@ -63,6 +64,8 @@ def find_folders(disk: Disk, path: str, expected: Container[tuple[str, int]]) ->
     renamed = {DELETED_DIRECTORY_SUFFIX: found.deleted, STRAY_DIRECTORY_SUFFIX: found.set_aside}
     for name in disk.list_directory(path):
         paths = renamed.get(renamed_directory_ending(name) or "")
+        if SET_ASIDE_JOURNAL.fullmatch(name):
+            paths = found.set_aside
         if paths is not None and names_in(disk, f"{path}/{name}") is not None:
             paths.append(f"{path}/{name}")
     return found

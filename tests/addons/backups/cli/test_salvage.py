@@ -7,6 +7,7 @@ import json
 from contextlib import closing
 from pathlib import Path
 from random import Random
+from uuid import UUID
 
 import pytest
 from click.testing import CliRunner, Result
@@ -17,10 +18,13 @@ from pegel.protocol.record_batch.encode import encode_batch
 from pegel_addons.backups.cli.command import backup
 from pegel_addons.backups.cli.contents import moments
 from pegel_addons.backups.cli.format import BackupError, Extent, Moment, TopicBackup
-from pegel_addons.backups.cli.log_folders import examine, find_folders
+from pegel_addons.backups.cli.log_folders import batches_in, examine, find_folders
 from pegel_addons.backups.cli.restore import restore
 from pegel_addons.backups.cli.salvage import salvage
 from pegel_addons.backups.cli.stores import open_store
+from pegel_broker.log.checkpoint_files import JOURNAL_MARK, encode_offsets, encode_uuid
+from pegel_broker.log.journal import format as journal_format
+from pegel_broker.log.journal.format import BLOCK
 from pegel_tools.copying.pace import Progress
 from tests.addons.backups.cli.cluster import new_cluster, records_of
 
@@ -125,7 +129,7 @@ def test_damage_is_reported_and_costs_only_the_rest_of_its_segment(tmp_path: Pat
 def test_no_damaged_byte_makes_records_disappear_without_notice(tmp_path: Path) -> None:
     random, whole = Random(1), b"".join(_batch(n, b"%d" % n) for n in range(5))
     segment = next(_folder(tmp_path / "t-0", whole).glob("*.log"))
-    (folder,) = find_folders([tmp_path])
+    (folder,) = find_folders([tmp_path]).folders
     for position in range(len(whole)):
         data, sizes = bytearray(whole), list[int]()
         data[position] ^= 1 << random.randrange(8)
@@ -162,3 +166,114 @@ def test_a_raised_offset_is_left_out_and_hides_no_later_segment(tmp_path: Path, 
     folder = _folder(tmp_path / f"t-0{STRAY}", first, _batch(3, b"b") + _batch(9, b"c"))
     assert _salvage(tmp_path, folder).exit_code == 1
     assert _restored(tmp_path) == {"t-0": {0: b"a", 3: b"b", 9: b"c"}}
+
+
+ID = UUID(int=7)
+KEY = journal_format.key_of(ID, 0)
+BATCHES = [_batch(n, b"value %d" % n) for n in range(5)]
+
+
+def _journal(folder: Path, *rounds: list[bytes | None], name: str = "journal.a") -> Path:
+    """Each round has an entry for each batch, and a cancellation for None."""
+    lap = journal_format.Lap(1, 99)
+    data = journal_format.encode_head(lap)
+    for batches in rounds:
+        parts = []
+        for one in batches:
+            if one is None:
+                parts.append(journal_format.void_entry(KEY))
+            else:
+                offsets = read_header(one).base_offset, read_header(one).next_offset
+                parts += [journal_format.entry_header(KEY, *offsets, len(one)), one]
+        data += journal_format.encode_round(lap, len(data), parts)
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / name).write_bytes(data + bytes(BLOCK))
+    return folder / name
+
+
+def _crashed(log: Path, segment: bytes, *rounds: list[bytes | None]) -> Path:
+    """Returns the journal's file with the rounds."""
+    (_folder(log / "t-0", topic_id=encode_uuid(ID)) / f"{0:020d}.log").write_bytes(segment)
+    (log / "meta.properties").write_bytes(b"version=1\n" + JOURNAL_MARK)
+    _journal(log, name="journal.b")
+    return _journal(log, *rounds)
+
+
+def _values(*offsets: int) -> dict[str, dict[int, bytes]]:
+    return {"t-0": {n: b"value %d" % n for n in offsets}}
+
+
+@pytest.mark.parametrize(
+    ("segment", "place"),
+    [(b"", "log"), (BATCHES[0], "log/t-0"), (BATCHES[0] + BATCHES[1][:70], "")],
+    ids=["empty", "one folder", "torn"],
+)
+def test_the_journal_continues_the_segments(tmp_path: Path, segment, place) -> None:
+    _crashed(tmp_path / "node/log", segment, [_batch(4, b"truncated"), None], BATCHES[:4])
+    result = _salvage(tmp_path, tmp_path / "node" / place, "--all")
+    assert result.exit_code == 0, result.output
+    assert _restored(tmp_path) == _values(0, 1, 2, 3)
+
+
+def test_a_stray_folder_gets_the_batches_that_it_keeps_and_not_its_successors(tmp_path) -> None:
+    _crashed(tmp_path / "log", b"", BATCHES)
+    stray = _folder(tmp_path / "log" / f"t-0{STRAY}", BATCHES[0], topic_id=encode_uuid(ID))
+    _journal(stray, BATCHES[:2], name="unreplayed-journal")
+    assert _salvage(tmp_path, tmp_path / "log").exit_code == 0
+    assert _restored(tmp_path) == _values(0, 1)
+
+
+def test_a_journal_without_its_meta_properties_or_its_folder_is_read(tmp_path: Path) -> None:
+    _journal(tmp_path / "log", BATCHES)
+    assert _salvage(tmp_path, tmp_path / "log", "--all").exit_code == 0
+    assert _restored(tmp_path) == {f"topic-with-id-{encode_uuid(ID)}-0": _values(*range(5))["t-0"]}
+
+
+def test_a_flipped_bit_in_the_journal_is_reported_and_spares_the_other_rounds(tmp_path) -> None:
+    file = _crashed(tmp_path / "log", b"", BATCHES[:1], BATCHES[1:4], BATCHES[4:])
+    whole, random, counts = file.read_bytes(), Random(1), set()
+    for position in [*range(28), *range(2 * BLOCK + 1, whole.index(b"value 3") + 7)]:
+        data = bytearray(whole)
+        data[position] ^= 1 << random.randrange(8)
+        file.write_bytes(data)
+        found = find_folders([tmp_path / "log"])
+        batches = batches_in(found.folders[0], found.damage.append)
+        values = [bytes(batch.data)[17:] for batch in batches]
+        assert found.damage, position
+        assert {BATCHES[0][17:], BATCHES[4][17:]} <= set(values) <= {b[17:] for b in BATCHES}
+        counts.add(len(values))
+    assert {4, 5} <= counts
+
+
+@pytest.mark.parametrize(
+    ("later", "arguments", "offsets"),
+    [
+        (b"", [], (2, 3, 4)),
+        (b"", ["--all"], (0, 2, 3, 4)),
+        (BATCHES[1] + BATCHES[2], ["--all"], range(5)),
+    ],
+    ids=["alone", "with the log", "with a log that has caught up"],
+)
+def test_a_journal_that_was_set_aside_gives_what_was_not_replayed(
+    tmp_path: Path, later, arguments, offsets
+) -> None:
+    _set_aside(tmp_path / "log", later)
+    result = _salvage(tmp_path, tmp_path / "log", *arguments)
+    assert (result.exit_code, "journal.a is damaged at byte 8,192" in result.output) == (1, True)
+    assert _restored(tmp_path) == _values(*offsets)
+
+
+def test_records_of_a_journal_whose_offsets_are_taken_are_named(tmp_path: Path) -> None:
+    _set_aside(tmp_path / "log", _batch(1, b"new", b"records"))
+    result = _salvage(tmp_path, tmp_path / "log", "--all")
+    assert (result.exit_code, "t-0: left out 3 records of the journal" in result.output) == (
+        1,
+        True,
+    )
+
+
+def _set_aside(log: Path, later: bytes) -> None:
+    _folder(log / "t-0", BATCHES[0] + later, topic_id=encode_uuid(ID))
+    file = _journal(log / f"journal{STRAY}", BATCHES[:1], BATCHES[1:3], BATCHES[3:])
+    file.write_bytes(file.read_bytes().replace(b"value 1", b"Value 1"))
+    (file.parent / "replayed-offsets").write_bytes(encode_offsets([(f"t/{encode_uuid(ID)}", 0, 1)]))

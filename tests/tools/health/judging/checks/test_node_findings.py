@@ -37,3 +37,9 @@ def test_live_brokers_that_advertise_one_address_are_named() -> None:
     (problem,) = shared_address_problems(brokers)
     assert problem.health is Health.DEGRADED
     assert problem.text == "brokers 2 and 3 advertise the same address, b:9092"
+
+
+def test_a_journal_that_was_set_aside_is_named() -> None:
+    paths = (f"/log/journal.{1:032x}-stray", f"/log/journal-0.{1:032x}-stray")
+    (problem,) = set_aside_problems([NodeDescription(4, set_aside_count=2, set_aside=paths)])
+    assert "a journal that it could not replay in full and records of journal-0" in problem.text

@@ -59,21 +59,26 @@ def set_aside_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
         if not node.set_aside:
             continue
         paths = [PurePosixPath(path) for path in node.set_aside]
-        # A folder is called TOPIC-PARTITION.ID-stray.
-        partitions = sorted({path.name.rpartition(".")[0] for path in paths})
+        # A folder is called TOPIC-PARTITION.ID-stray, or journal.ID-stray.
+        names = sorted({path.name.rpartition(".")[0] for path in paths})
+        partitions = [name for name in names if name != "journal"]
+        journal = ["a journal that it could not replay in full"] if "journal" in names else []
+        what = " and ".join(journal + [f"records of {', '.join(partitions)}"] * bool(partitions))
         more = " and others" if node.set_aside_count > len(paths) else ""
         directory = str(paths[0].parent)
         text = (
-            f"broker {node.node_id} has set aside records of {', '.join(partitions)}{more} "
-            f"({counted(node.set_aside_count, 'folder')}): they may be the last copy"
+            f"broker {node.node_id} has set aside {what}{more} "
+            f"({counted(node.set_aside_count, 'folder')}): "
+            f"{'they' if partitions else 'its records'} may be the last copy"
         )
         command = (
             f"on its host, pegel backup salvage PLACE {shlex.quote(directory)}; restore what you "
-            "need, then remove the folders called TOPIC-PARTITION.ID-stray"
+            "need, then remove the folders whose names end in -stray"
         )
         about: dict[str, object] = {
             "broker": node.node_id,
             "partitions": partitions,
+            "journal": bool(journal),
             "n": node.set_aside_count,
             "path": directory,
         }
