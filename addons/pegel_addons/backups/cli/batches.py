@@ -33,12 +33,12 @@ _DELTA_MAX = 2**31 - 1
 class Seen(NamedTuple):
     """Batches that readers see; ``next_offset`` is where to continue.
 
-    ``has_gaps``: the log no longer has a record for each of these offsets.
+    ``gaps_end``: the log no longer has a record for each offset before this one; 0 without a gap.
     """
 
     buffers: list[memoryview]
     next_offset: int
-    has_gaps: bool = False
+    gaps_end: int = 0
 
 
 def seen_by_readers(
@@ -51,16 +51,18 @@ def seen_by_readers(
     view, transactions = memoryview(records), AbortedTransactions(aborted)
     found: list[memoryview] = []
     first = last = 0  # of the bytes that are kept, up to the next batch that is not
-    has_gaps = False
+    gaps_end = 0
     for at, header in iter_batches(records):
-        has_gaps |= position < min(header.base_offset, end)
+        if position < min(header.base_offset, end):
+            gaps_end = header.base_offset
         if header.base_offset >= end:
             position = end
             break
         if header.next_offset <= position:
             continue
         position = header.next_offset
-        has_gaps |= header.record_count <= header.last_offset_delta
+        if header.record_count <= header.last_offset_delta:
+            gaps_end = position
         if header.is_control:
             transactions.on_control(records, at, header)
         elif transactions.cover(header):
@@ -72,7 +74,7 @@ def seen_by_readers(
     found.append(view[first:last])
     if sum(map(len, found)) < len(records):  # a view would keep what was left out in memory
         found = [memoryview(b"".join(found))]
-    return Seen([part for part in found if len(part)], position, has_gaps)
+    return Seen([part for part in found if len(part)], position, gaps_end)
 
 
 def split(stored: Buffer) -> Iterator[Batch]:

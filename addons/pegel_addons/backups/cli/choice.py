@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from operator import itemgetter
 from typing import NamedTuple
 
@@ -36,19 +36,39 @@ class ChosenPartition:
 
 @dataclass(frozen=True, slots=True)
 class ChosenTopic:
-    """``is_new``: created after the moment, so it belongs to the time only if it has records."""
+    """``is_new``: created after the moment, so it belongs to the time only if it has records.
+
+    ``later``: the topic in the backup after the time, if the time is between two and it is there.
+    """
 
     topic: TopicBackup
     partitions: tuple[ChosenPartition, ...]
     is_new: bool = False
+    later: TopicBackup | None = None
+
+    def ranges(self, number: int) -> list[tuple[TopicBackup, int, int]]:
+        """Return the copies that have a partition's records, each with its first and end offset.
+
+        The second one continues the first, also if it was copied from its beginning again.
+        """
+        one = self.partitions[number]
+        found = [(self.topic, one.start, one.sure_until)]
+        if self.later is not None:
+            first = max(one.sure_until, self.later.partitions[number].start)
+            found.append((self.later, first, one.end))
+        return found
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """``moment``: where settings, groups, quotas, ACLs and users are from."""
+    """``moment``: where settings, groups, quotas, ACLs and users are from.
+
+    ``after``: the backup with the newer records, unless the time is that of ``moment``.
+    """
 
     moment: Moment
     topics: tuple[ChosenTopic, ...]
+    after: Moment | None = None
 
 
 def choose(newest_first: Iterable[Moment], until_ms: int | None) -> Choice:
@@ -77,15 +97,12 @@ def choose(newest_first: Iterable[Moment], until_ms: int | None) -> Choice:
         if moment.began_ms >= until_ms:  # an earlier one that has everything, too
             after = moment
     known = {topic.name: topic for topic in before.topics} if before is not None else {}
-    found = []
-    for name, topic in sorted(({t.name: t for t in after.topics} | known).items()):
-        later = next((t for t in after.topics if t.name == name and t.copy == topic.copy), topic)
-        found.append(
-            ChosenTopic(topic, tuple(_between(topic, later, name in known)), name not in known)
-        )
-    if before is not None and after.behind:  # the newest records come from the later moment
-        before = replace(before, behind=(*before.behind, *after.behind))
-    return Choice(before or after, tuple(found))
+    found, newer = [], {topic.name: topic for topic in after.topics}
+    for name, topic in sorted((newer | known).items()):
+        later = newer[name] if name in newer and newer[name].topic_id == topic.topic_id else None
+        partitions = tuple(_between(topic, later or topic, name in known))
+        found.append(ChosenTopic(topic, partitions, name not in known, later))
+    return Choice(before or after, tuple(found), after)
 
 
 def _exactly(moment: Moment) -> Choice:
@@ -116,6 +133,16 @@ class Pieces:
         for file in files:
             for piece in file.pieces:
                 self._found.setdefault(piece.key, []).append(Part(file.number, piece))
+
+    def of(self, chosen: ChosenTopic, number: int, start: int) -> list[Part]:
+        """The pieces of a partition from ``start`` on, in order. Raises BackupError."""
+        parts = (
+            part
+            for topic, first, end in chosen.ranges(number)
+            if max(first, start) < end
+            for part in self.between(topic, number, max(first, start), end)
+        )
+        return list(dict.fromkeys(parts))
 
     def between(self, topic: TopicBackup, partition: int, start: int, end: int) -> list[Part]:
         """The pieces with these offsets, in order.

@@ -437,7 +437,8 @@ def restore(
     """Restore a backup into an empty cluster.
 
     It first reads the backup and checks the cluster, and writes nothing if something is in the way,
-    or if retention would delete more than a tenth of a restored partition.
+    or if retention would delete more than a tenth of a restored partition. With --until, it also
+    writes nothing unless the backups reach that time in every topic.
     Records keep their offsets. Only a cluster of Apache Kafka assigns new ones; the offsets of
     groups are then adapted. If the command is interrupted, run it again: it continues. Topics
     reject producers until it has finished. Users keep their passwords.

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from pegel_addons.backups.cli.format import DataFile, Extent, Moment
 from pegel_tools.copying.proof import Mark
-from pegel_tools.copying.settings import DEFAULT_DELETE_RETENTION_MS, tombstones_kept_ms
+from pegel_tools.copying.settings import tombstones_kept_ms
 
 # A compacted topic is continued within half of its delete.retention.ms: reading may take the rest.
 _SHARE = 2
@@ -21,12 +21,13 @@ class Copy:
     ``complete_ms``: it had everything that was in the topic then. ``ends`` and ``marks`` are by
     partition; marks are missing if the last backup was interrupted, or made by 0.2.0 or earlier.
     ``behind``: an earlier ``complete_ms`` for partitions that were unavailable.
+    ``delete_retention_ms``: the topic's value at the last backup, if it was compacted.
     """
 
     topic_id: str
     began: int
     complete_ms: int
-    compacted: bool = False
+    delete_retention_ms: int | None = None
     ends: dict[int, int] = field(default_factory=dict)
     marks: dict[int, Mark] = field(default_factory=dict)
     behind: dict[int, int] = field(default_factory=dict)
@@ -54,8 +55,8 @@ def copies(last: Moment | None, newer: Iterable[DataFile]) -> dict[str, Copy]:
     for topic in last.topics if last is not None else ():
         assert last is not None
         ends = {number: extent.end for number, extent in enumerate(topic.partitions)}
-        compacted = tombstones_kept_ms({**topic.inherited, **topic.settings}) is not None
-        found[topic.name] = Copy(topic.topic_id, topic.copy, last.began_ms, compacted, ends)
+        kept_ms = tombstones_kept_ms({**topic.inherited, **topic.settings})
+        found[topic.name] = Copy(topic.topic_id, topic.copy, last.began_ms, kept_ms, ends)
     for name, number, mark in last.marks if last is not None else ():
         found[name].marks[number] = mark
     for name, number, complete_ms in last.behind if last is not None else ():
@@ -84,9 +85,9 @@ def why_again(copy: Copy, now: Present, now_ms: int) -> str:
         if extent is None or extent.end < end:
             return "it has lost records"
     # A record that deletes a key may itself be gone by now: the copy would keep the key for ever.
-    retention = now.delete_retention_ms
-    if retention is None and copy.compacted:
-        retention = DEFAULT_DELETE_RETENTION_MS
+    # The setting may have changed at any time since the last backup, so the lower value counts.
+    values = (now.delete_retention_ms, copy.delete_retention_ms)
+    retention = min((value for value in values if value is not None), default=None)
     complete_ms = min([copy.complete_ms, *copy.behind.values()])
     if retention is not None and (now_ms - complete_ms) * _SHARE > retention:
         return "it is compacted, and the last backup is too old"

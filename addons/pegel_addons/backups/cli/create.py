@@ -157,6 +157,7 @@ class _Backup:
     last_checked: int | None = None
     just_read: set[tuple[str, str, int]] = field(default_factory=set)
     rounds: int = 1
+    whole_from: dict[TopicPartition, int] = field(default_factory=dict)
 
     async def make(self) -> Created:
         """If partitions fail, continue without them, as after an interruption."""
@@ -295,6 +296,7 @@ class _Backup:
             may_lack_keys=bool(overtaken),
             revision=revision,
             last_checked=self.last_checked or 0,
+            whole_from=tuple((*tp, offset) for tp, offset in self.whole_from.items()),
         )
         await asyncio.to_thread(self.store.create, moment.path, [encode(moment)])
         return Created(
@@ -360,7 +362,7 @@ class _Backup:
         doubts: Doubts,
     ) -> set[TopicPartition]:
         """Copy these offsets, and return the compacted partitions that lacked some of them."""
-        compacted, with_gaps = made.compacted(), set()
+        compacted, with_gaps = made.compacted(), set[TopicPartition]()
         cluster, progress = self.client._cluster, self.progress
 
         async def take(tp: TopicPartition, start: int, seen: Seen) -> None:
@@ -373,8 +375,9 @@ class _Backup:
             topic, size = made.topic(tp.topic), sum(map(len, seen.buffers))
             await writer.add(topic, tp.partition, start, seen.next_offset, seen.buffers)
             made.on_read(tp, seen.next_offset)
-            if seen.has_gaps and tp.topic in compacted:
-                with_gaps.add(tp)
+            if tp.topic in compacted:
+                self.whole_from[tp] = max(self.whole_from.get(tp, start), seen.gaps_end)
+                with_gaps.update([tp] if seen.gaps_end else ())
             progress.offsets_done += seen.next_offset - start
             progress.bytes_done += size
             self.on_progress(progress)

@@ -46,6 +46,7 @@ _ADDITIONS = (
     "may_lack_keys",
     "revision",
     "last_checked",
+    "whole_from",
 )
 # The time at which a partition counts as complete if some of its stored records were lost. It is so
 # long ago that no backup of a compacted topic builds on the rest.
@@ -207,6 +208,7 @@ class Moment:
     open. Its batches are stored if it was committed later, but only later moments include them.
     ``may_be_split``: transactions may be included in part. ``revision``: that of shared state.
     ``may_lack_keys``: compaction may have replaced records with later ones before they were copied.
+    ``whole_from`` has, for compacted partitions, an offset from which nothing was compacted.
     """
 
     cluster_id: str
@@ -230,6 +232,7 @@ class Moment:
     may_lack_keys: bool = False
     revision: int = 0
     last_checked: int = 0
+    whole_from: tuple[tuple[str, int, int], ...] = ()
 
     @property
     def is_complete(self) -> bool:
@@ -312,7 +315,7 @@ def decode_moment(data: bytes, path: str) -> Moment:
         values = content.get("shared_state", ())  # missing in earlier backups
         content["shared_state"] = tuple(ValueBackup(**one) for one in values)
         content["marks"] = tuple((t, p, Mark(*mark)) for t, p, mark in content.get("marks", ()))
-        for name in ("behind", "left_out"):
+        for name in ("behind", "left_out", "whole_from"):
             content[name] = tuple(map(tuple, content.get(name, ())))
         return Moment(**content)
     except (AttributeError, KeyError, TypeError, ValueError) as error:

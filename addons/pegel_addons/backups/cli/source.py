@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+import math
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from itertools import chain
 from typing import NamedTuple
 
+from pegel.protocol.record_batch.batch import BatchHeader
+from pegel_addons.backups.cli import reach
 from pegel_addons.backups.cli.batches import Cut, cut_at
 from pegel_addons.backups.cli.between import Commit, commits_in, whole_commits
 from pegel_addons.backups.cli.choice import (
@@ -21,6 +25,7 @@ from pegel_addons.backups.cli.choice import (
 from pegel_addons.backups.cli.contents import data_files, moments
 from pegel_addons.backups.cli.format import BackupError, Moment, TopicBackup, time_text
 from pegel_addons.backups.cli.inventory import Inventory
+from pegel_addons.backups.cli.reach import OutOfReachError
 from pegel_addons.backups.cli.small_pieces import SmallPieces
 from pegel_addons.backups.cli.stored import StoredPartition, batches_of
 from pegel_addons.backups.cli.stores import Store
@@ -46,17 +51,28 @@ def find_topics(
     choice = choose(moments(store), until_ms)
     if until_ms is None and not only:
         _require_records(store, choice.moment)
+    is_named = _is_time_of(choice.moment, until_ms)
+    if until_ms is not None and choice.after is None and not is_named:
+        raise BackupError(
+            f"the backups do not reach {time_text(until_ms)}, so nothing was written. The last one "
+            f"is --until {time_text(choice.moment.taken_ms)}: restore that, or back up again first"
+        )
     files, inventory = data_files(store), Inventory(store)
-    wanted = _wanted(choice, only)
     sound = filter(inventory.is_sound, files)
-    if _is_time_of(choice.moment, until_ms) and not _has_all(Coverage(sound), wanted):
-        # The next backup could add less than a second, so its damage must not block this one.
-        wanted = _wanted(choose([choice.moment], until_ms), only)
+    # The next backup could add less than a second, so what it lacks must not block this one.
+    if is_named and not _has_all(Coverage(sound), _wanted(choice, only)):
+        choice = choose([choice.moment], None)
     # Of two files with the same piece, the first is used. A damaged file may still have good ones.
     files.sort(key=lambda one: (not inventory.is_sound(one), not inventory.has_full_size(one)))
-    stored = _partitions(store, Pieces(files), wanted, choice, until_ms)
+    try:
+        stored = _partitions(store, Pieces(files), _wanted(choice, only), choice, until_ms)
+    except OutOfReachError:
+        if not is_named:
+            raise
+        choice = choose([choice.moment], None)
+        stored = _partitions(store, Pieces(files), _wanted(choice, only), choice, None)
     found = []
-    for chosen in wanted:
+    for chosen in _wanted(choice, only):
         partitions = [stored[chosen.topic.name, n] for n in range(len(chosen.partitions))]
         if not chosen.is_new or any(one.end > one.start for one in partitions):
             found.append(StoredTopic(chosen.topic, partitions))
@@ -76,9 +92,10 @@ def _is_time_of(moment: Moment, until_ms: int | None) -> bool:
 
 def _has_all(coverage: Coverage, topics: list[ChosenTopic]) -> bool:
     return all(
-        coverage.has((chosen.topic.name, chosen.topic.copy, number), one.start, one.end)
+        coverage.has((topic.name, topic.copy, number), start, end)
         for chosen in topics
-        for number, one in enumerate(chosen.partitions)
+        for number in range(len(chosen.partitions))
+        for topic, start, end in chosen.ranges(number)
     )
 
 
@@ -89,10 +106,20 @@ def _partitions(
     for topic in topics:
         for number, one in enumerate(topic.partitions):
             key = topic.topic.name, number
-            chosen[key], parts[key] = one, pieces.between(topic.topic, number, one.start, one.end)
+            chosen[key], parts[key] = one, pieces.of(topic, number, one.start)
     cuts = {key: Cut(one.end, one.end, {}) for key, one in chosen.items()}
-    if until_ms is not None:
+    if until_ms is not None and choice.after is not None:
         cuts |= _cuts_at(store, chosen, parts, until_ms)
+        judge, reasons = _Reach(store, pieces, choice.after, until_ms, parts, cuts), {}
+        for topic in topics:
+            for number in range(len(topic.partitions)):
+                key = topic.topic.name, number
+                if why := judge.why_not(topic, number):
+                    reasons[topic.topic.name] = why
+                elif start := judge.new_start(topic, number):
+                    chosen[key], parts[key] = replace(chosen[key], start=start[0]), start[1]
+        if reasons:
+            raise OutOfReachError(until_ms, reasons, choice)
     cuts = _with_left_out(cuts, choice.moment)
     if until_ms is not None and any(cut.committed for cut in cuts.values()):
         whole = whole_commits(_commits(store, pieces, choice, until_ms))
@@ -104,6 +131,84 @@ def _partitions(
         key: StoredPartition(store, small, key[1], parts[key], one.start, cuts[key])
         for key, one in chosen.items()
     }
+
+
+class _Reach:
+    """Reads what the rules in ``reach`` need. ``after`` is the backup after the time."""
+
+    def __init__(
+        self,
+        store: Store,
+        pieces: Pieces,
+        after: Moment,
+        until_ms: int,
+        parts: Mapping[_Key, list[Part]],
+        cuts: Mapping[_Key, Cut],
+    ) -> None:
+        self._store, self._pieces, self._parts, self._cuts = store, pieces, parts, cuts
+        self._behind = {(name, number) for name, number, ms in after.behind if ms < until_ms}
+        self._whole_from = {(name, number): offset for name, number, offset in after.whole_from}
+
+    def why_not(self, chosen: ChosenTopic, number: int) -> str:
+        """Say why the partition cannot be restored to the time; "" if it can."""
+        key, one, later = (chosen.topic.name, number), chosen.partitions[number], chosen.later
+        if later is None:
+            return reach.DELETED
+        if key in self._behind:
+            return reach.UNAVAILABLE
+        if later.copy != chosen.topic.copy and self._was_truncated(chosen, later, number):
+            return reach.TRUNCATED
+        cut = self._cuts[key].offset
+        offsets = (header.base_offset for header in self._tail(key, one))
+        if why := reach.why_expired(chosen, number, offsets, cut):
+            return why
+        # If all records are from before the time, so is whatever has replaced the missing ones.
+        if reach.is_compacted(chosen) and cut < one.end:
+            whole_from = self._whole_from.get(key, math.inf)
+            if reach.has_gap(self._tail(key, one), one.sure_until, cut, whole_from):
+                return reach.COMPACTED
+        return ""
+
+    def new_start(self, chosen: ChosenTopic, number: int) -> tuple[int, list[Part]] | None:
+        """Return the start and the pieces of the later copy, if that alone is the log at the time.
+
+        The earlier copy may then have keys whose tombstones neither copy has.
+        """
+        one, later = chosen.partitions[number], chosen.later
+        if later is None or later.copy == chosen.topic.copy or not reach.is_compacted(chosen):
+            return None
+        if self._cuts[later.name, number].offset < one.end:
+            return None
+        start = later.partitions[number].start
+        return start, self._pieces.between(later, number, start, one.end)
+
+    def _headers(self, parts: Iterable[Part]) -> Iterator[BatchHeader]:
+        return (batch.header for batch in batches_of(self._store, parts, None, lambda *_: None))
+
+    def _tail(self, key: _Key, one: ChosenPartition) -> Iterator[BatchHeader]:
+        headers = self._headers(p for p in self._parts[key] if p.piece.end > one.sure_until)
+        yield from (header for header in headers if header.next_offset > one.sure_until)
+
+    def _was_truncated(self, chosen: ChosenTopic, later: TopicBackup, number: int) -> bool:
+        """Whether a newer leader has written some of the offsets of the earlier backup again."""
+        one, extent = chosen.partitions[number], later.partitions[number]
+        if extent.end < one.sure_until:
+            return True
+        if max(one.start, extent.start) >= one.sure_until:
+            return False
+        old = self._last_before(chosen.topic, number, one.start, one.sure_until)
+        new = self._last_before(later, number, extent.start, one.sure_until)
+        if old is None or new is None:
+            return False
+        return new.partition_leader_epoch > old.partition_leader_epoch
+
+    def _last_before(
+        self, topic: TopicBackup, number: int, start: int, end: int
+    ) -> BatchHeader | None:
+        for part in reversed(self._pieces.between(topic, number, start, end)):
+            if found := [header for header in self._headers([part]) if header.base_offset < end]:
+                return found[-1]
+        return None
 
 
 def _with_left_out(cuts: dict[_Key, Cut], moment: Moment) -> dict[_Key, Cut]:
@@ -126,7 +231,7 @@ def _commits(store: Store, pieces: Pieces, choice: Choice, until_ms: int) -> Ite
         for number, one in enumerate(topic.partitions):
             key = topic.topic.name, number
             with suppress(BackupError):
-                tail = pieces.between(topic.topic, number, one.sure_until, one.end)
+                tail = pieces.of(topic, number, one.sure_until)
                 cuts = _with_left_out(
                     _cuts_at(store, {key: one}, {key: tail}, until_ms), choice.moment
                 )

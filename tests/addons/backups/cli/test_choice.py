@@ -107,9 +107,10 @@ def test_when_a_topic_is_copied_again(now: Present, at: int, why: str) -> None:
 
 
 def test_a_compacted_topic_is_copied_again_too() -> None:
-    copy = Copy("id", 0, 0, compacted=True)
+    copy = Copy("id", 0, 0, delete_retention_ms=24 * HOUR)
     assert not why_again(copy, Present("id", {}, None), 12 * HOUR)
     assert "compacted" in why_again(copy, Present("id", {}, None), 13 * HOUR)
+    assert "compacted" in why_again(copy, Present("id", {}, 100 * HOUR), 13 * HOUR)
 
 
 FIRST = moment(100, topic("a", 10), topic("dropped", 5), topic("again", 5))
@@ -197,11 +198,3 @@ def test_only_unneeded_files_are_deleted() -> None:
     assert [f.number for f in files if not _Needs(kept).pieces_of(f)] == [1]
     kept = [moment(100, topic("a", 20, start=20), topic("b", 9, copy=5), last_file=3)]
     assert [f.number for f in files if not _Needs(kept).pieces_of(f)] == [1, 2]
-
-
-def test_a_time_between_two_backups_lacks_what_either_could_not_read() -> None:
-    before = replace(moment(10, topic("t", 1, 1)), behind=(("t", 0, 5),))
-    after = replace(moment(30, topic("t", 2, 2)), behind=(("t", 1, 9),))
-    assert choose([after, before], 20).moment == replace(
-        before, behind=before.behind + after.behind
-    )

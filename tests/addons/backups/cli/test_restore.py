@@ -400,7 +400,7 @@ async def test_a_restore_to_a_chosen_time(tmp_path: Path) -> None:
         await client.send("later", b"x", timestamp=now + 3000)
         await client.admin.alter_group_offsets("g", {("orders", 0): 5})
         clock.ahead_ms = 10_000
-        await back_up(client, tmp_path)
+        last = (await back_up(client, tmp_path)).moment.taken_ms
     store = DirectoryStore(str(tmp_path))
     for seconds, values, topics, groups in [
         (0, [b"first"], 1, {}),
@@ -409,7 +409,7 @@ async def test_a_restore_to_a_chosen_time(tmp_path: Path) -> None:
         (60, [b"first", b"1", b"2", b"3", b"4"], 2, {("orders", 0): pegel.CommittedOffset(5)}),
     ]:
         async with new_cluster() as client:
-            until = now + int(1000 * seconds)
+            until = min(now + int(1000 * seconds), last)
             await restore(client, store, timeout=TIMEOUT, until_ms=until)
             found = await records_of(client)
             assert [r.value for r in found["orders-0"][2:]] == values

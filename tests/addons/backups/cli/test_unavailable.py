@@ -15,6 +15,7 @@ from dev.support.processes import PATIENT
 from pegel import Client
 from pegel.testing import LocalCluster
 from pegel_addons.backups.cli.command import _report_created
+from pegel_addons.backups.cli.format import BackupError
 from pegel_addons.backups.cli.restore import check
 from pegel_addons.backups.cli.stores import DirectoryStore
 from tests.addons.backups.cli.simulated import Site
@@ -145,8 +146,8 @@ def test_a_restore_to_a_time_before_an_incomplete_backup_names_what_it_lacks(sit
         await site.fail()
         await site.back_up()
         async with site.world.b.client() as client:
-            checked = await check(client, site.store, timeout=10, until_ms=taken_ms + 1000)
-        assert "records of t-1 may be missing" in checked.plan.notes[0]
+            with pytest.raises(BackupError, match="t: unavailable during the next backup"):
+                await check(client, site.store, timeout=10, until_ms=taken_ms + 1000)
 
     site.world.run(story())
 
