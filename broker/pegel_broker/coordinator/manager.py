@@ -19,15 +19,17 @@ from pegel_broker.coordinator.group.addon_groups import AddOnGroups, ShardState
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.topics import TopicIndex
 from pegel_broker.coordinator.group.options import GroupOptions
-from pegel_broker.coordinator.group.registry import CLASSIC, state_of, type_of
+from pegel_broker.coordinator.group.registry import CLASSIC, Group, state_of, type_of
 from pegel_broker.coordinator.group.shard import GroupShard
+from pegel_broker.coordinator.group.unused import is_dormant
 from pegel_broker.coordinator.group_settings import GroupSettings
 from pegel_broker.coordinator.inter_broker_client import InterBrokerClient
+from pegel_broker.coordinator.log_starts import LogStarts
 from pegel_broker.coordinator.lost_ends.corrections import Corrections
 from pegel_broker.coordinator.lost_ends.offsets import OffsetCheck
 from pegel_broker.coordinator.lost_ends.transactions import OrphanCheck
 from pegel_broker.coordinator.producer_ids import ProducerIds
-from pegel_broker.coordinator.runtime.effects import Effects, StateMachine
+from pegel_broker.coordinator.runtime.effects import Effects, Moment, StateMachine
 from pegel_broker.coordinator.runtime.kinds import (
     BY_TOPIC,
     GROUPS,
@@ -98,6 +100,8 @@ class CoordinatorManager:
         settings = self.group_settings = GroupSettings(lambda: self.image, static_configs, node_id)
         self.group_counters = GroupCounters()
         self.topics = TopicIndex(thread_time=world.thread_time)
+        self._offsets_retention_ms = options.offsets_retention_ms
+        self._log_starts = LogStarts(lambda: self.image, peers)
         self.groups: CoordinatorRuntime[GroupShard] = self.add(
             GROUPS,
             lambda _partition: GroupShard(
@@ -109,6 +113,7 @@ class CoordinatorManager:
                 offset_metadata_max_bytes=settings.offset_metadata_max_bytes,
                 initial_rebalance_delay=settings.initial_rebalance_delay,
                 addon_kinds=[partial(kind, settings) for kind in group_kinds],
+                log_start=self._log_starts.of,
                 is_standby=True,
             ),
             commit_timeout=commit_timeout,
@@ -205,6 +210,7 @@ class CoordinatorManager:
             self.orphans.task.wake()
         if delta.topics_deleted:
             deleted = {topic_id: topic.name for topic_id, topic in delta.topics_deleted.items()}
+            self._log_starts.forget(set(deleted.values()))
             for runtime in self.runtimes:
                 for partition in runtime.partitions():
                     self._forget_topics[runtime.topic](partition, deleted)
@@ -247,6 +253,12 @@ class CoordinatorManager:
     def _topic_id(self, topic: str) -> UUID | None:
         state = self.image.topics_by_name.get(topic)
         return None if state is None else state.topic_id
+
+    def is_dormant(self, group: Group) -> bool:
+        """Whether the group has been unused for ``offsets.retention.minutes``."""
+        trusted_ms = None if self._expiry_ms is None else self._expiry_ms()
+        now = Moment(self._clock.monotonic(), self._clock.wall_ms(), trusted_ms, self._jumps())
+        return is_dormant(group, now, self._offsets_retention_ms)
 
     def is_loading(self) -> bool:
         """Whether any coordinator is still replaying its log, so that its clients have to wait."""
@@ -333,6 +345,7 @@ class CoordinatorManager:
         """Stop all coordinators. Pending requests are told to look for another coordinator."""
         await self.offset_check.close()
         await self.orphans.task.close()
+        await self._log_starts.task.close()
         for runtime in self.runtimes:
             await runtime.close()
         await self.markers.close()

@@ -46,6 +46,7 @@ from pegel_broker.node.listening import OPEN_TO_ALL, Address, binding, warn_unen
 from pegel_broker.node.log_maintenance import LogMaintenance
 from pegel_broker.node.offline_replicas import OfflineReport
 from pegel_broker.node.storage_part import StoragePart
+from pegel_broker.node.unused_groups import UnusedGroups
 from pegel_broker.quota.clients import ClientQuotas
 from pegel_broker.quota.rate import Windows
 from pegel_broker.replication.leader.fetch_session import FetchSessionCache
@@ -299,6 +300,7 @@ class BrokerPart:
         spawn(self._link_checks.run(), "link-checks")
         spawn(self._own_address.run(), "address-check")
         spawn(self.group_lag.run(), "group-lag")
+        spawn(UnusedGroups(self.broker, config.memory_bytes).run(), "unused-groups")
         return bound
 
     async def _listen(self, listener: ListenerConfig) -> Address:

@@ -354,7 +354,8 @@ BROKER_CONFIGS = table([
     ConfigKey("offsets.retention.check.interval.ms", _T.LONG, "600000",
               "How often groups are checked for expired offsets.", minimum=1),
     ConfigKey("offsets.retention.minutes", _T.INT, "10080",
-              "How long the offsets of a group without members are kept.", minimum=1),
+              "How long a group without members raises alerts, and keeps offsets whose records "
+              "are gone.", minimum=1),
     ConfigKey("offsets.topic.num.partitions", _T.INT, "50",
               "Partitions of __consumer_offsets, whose leaders coordinate groups; fixed once the "
               "topic exists.", minimum=1),

@@ -5,7 +5,7 @@ from contextlib import contextmanager
 import pytest
 
 from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
-from dev.simulation.cluster.site_clients import commit, committed, read, start_with
+from dev.simulation.cluster.site_clients import PLACE, commit, committed, read, start_with
 from pegel_tools.health.collecting.examination import find_all_problems
 from pegel_tools.health.judging.problem import Health
 
@@ -52,13 +52,17 @@ def test_records_from_after_a_sleep_expire_on_time(nodes, sleeps):
 
 def test_offsets_from_after_a_sleep_expire_on_time():
     with started(OFTEN | {"offsets.retention.minutes": "1"}) as site:
+        for _ in range(3):
+            site.write()
+        site.do(site.client.admin.delete_records({PLACE: 3}))
         commit(site, "old", 1)
         sleep(site)
         commit(site, "new", 2)
+        commit(site, "paused", 3)
         site.wait(50.0)
         assert (committed(site, "old"), committed(site, "new")) == (1, 2)
         site.wait(12.0)
-        assert committed(site, "new") is None
+        assert (committed(site, "new"), committed(site, "paused")) == (None, 3)
 
 
 def test_tombstones_from_after_a_sleep_expire_on_time():

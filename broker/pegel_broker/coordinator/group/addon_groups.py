@@ -1,8 +1,8 @@
 """The interface through which an add-on adds another kind of group to the group coordinator.
 
 Such groups share names, timers and the log with classic and consumer groups. An add-on's groups
-have requests of their own, commit no offsets, and do not expire. If the add-on is not installed,
-their records are skipped but stay in the log.
+have requests of their own, commit no offsets, and go only with the bound in ``unused.py``. If the
+add-on is not installed, their records are skipped but stay in the log.
 """
 
 from __future__ import annotations

@@ -12,9 +12,9 @@ from pegel_broker.coordinator.group.classic.states import State
 from pegel_broker.coordinator.group.counters import GroupCounters
 from pegel_broker.coordinator.group.modern.changes import CommitOrder, deletion
 from pegel_broker.coordinator.group.modern.group import ModernGroup
-from pegel_broker.coordinator.group.offsets import CommittedOffset
+from pegel_broker.coordinator.group.offsets import CommittedOffset, LogStart
 from pegel_broker.coordinator.group.options import GroupOptions
-from pegel_broker.coordinator.group.records import group_record, offset_record
+from pegel_broker.coordinator.group.records import group_id_of, group_record, offset_record
 from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty, is_of_addon
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
 from pegel_broker.coordinator.runtime import steps
@@ -78,7 +78,9 @@ class Cleanup:
         options: GroupOptions,
         counters: GroupCounters,
         forget_if_vacant: Callable[[Moment, Group], None],
+        log_start: LogStart,
     ) -> None:
+        self._log_start = log_start
         self._groups = groups
         self._order = order
         self._timers = timers
@@ -115,6 +117,10 @@ class Cleanup:
     def is_committing(self, record: Record) -> bool:
         """Whether a commit with this record's key is in the log, but not replayed yet."""
         return record.key in self._committing
+
+    def has_commits_of(self, group_id: str) -> bool:
+        """Whether any commit of this group is in the log, but not replayed yet."""
+        return any(group_id_of(Record(key, None)) == group_id for key in self._committing)
 
     def on_offset_added(self, group_id: str, topic: str, topic_id: UUID) -> None:
         added = _Topic(topic, topic_id)
@@ -235,7 +241,8 @@ class Cleanup:
         """Add tombstones for the group's expired offsets; return whether there were any."""
         before = len(step.tombstones)
         step.checks += len(group.offsets)
-        for topic, partition in _expired(now, group, self._options.offsets_retention_ms):
+        retention_ms = self._options.offsets_retention_ms
+        for topic, partition in _expired(now, group, retention_ms, self._log_start):
             self._add_tombstone(step, group, topic, partition)
             if len(step.tombstones) >= steps.TOMBSTONES_PER_STEP:
                 break
@@ -284,7 +291,9 @@ class Cleanup:
             self._timers.set(_STEP, deadline)
 
 
-def _expired(now: Moment, group: Group, retention_ms: int) -> Iterable[tuple[str, int]]:
+def _expired(
+    now: Moment, group: Group, retention_ms: int, log_start: LogStart
+) -> Iterable[tuple[str, int]]:
     idle_since = None
     subscribed: Collection[str] = ()
     if isinstance(group, ModernGroup):
@@ -306,5 +315,6 @@ def _expired(now: Moment, group: Group, retention_ms: int) -> Iterable[tuple[str
         retention_ms,
         idle_since_ms=idle_since,
         subscribed=subscribed,
+        log_start=log_start,
         jumps=now.jumps,
     )

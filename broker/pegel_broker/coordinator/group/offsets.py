@@ -6,16 +6,21 @@ import struct
 import uuid
 from array import array
 from bisect import bisect_left
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import NamedTuple
 
 from pegel.protocol.wire import uuid_of
 from pegel_broker.log.expiry import NO_JUMPS, Jumps
 
+# Returns an offset before which a topic's partition certainly has no records; 0 if none is known.
+LogStart = Callable[[str, int], int]
+
 NO_EXPIRY = -1
 # A packed row has the fields of a ``CommittedOffset``, in the same order. The metadata and
 # ``stale_up_to`` are left out.
 _ROW = struct.Struct("=qiqq16sqi")
+# The memory of a topic without its rows, and of an offset's metadata without its text.
+_TOPIC_BYTES, _RARE_BYTES = 500, 200
 
 
 class CommittedOffset(NamedTuple):
@@ -91,6 +96,10 @@ class _TopicOffsets:
         )
         return CommittedOffset._make(fields)  # Keyword arguments take several times as long.
 
+    def memory_bytes(self) -> int:
+        rare = sum(_RARE_BYTES + len(metadata) for metadata, _ in self._rare.values())
+        return _TOPIC_BYTES + len(self._rows) + rare
+
     def get(self, partition: int) -> CommittedOffset | None:
         row, is_there = self._find(partition)
         return self._read(row, partition) if is_there else None
@@ -164,6 +173,10 @@ class OffsetTable:
     def last_commit_ms(self) -> int:
         """Return the time of the latest commit, or 0 if there are no offsets."""
         return max([offsets.last_commit_ms for offsets in self._by_topic.values()], default=0)
+
+    def memory_bytes(self) -> int:
+        """Estimate the memory of the committed offsets."""
+        return sum(map(_TopicOffsets.memory_bytes, self._by_topic.values()))
 
     def get(self, topic: str, partition: int) -> CommittedOffset | None:
         of_topic = self._by_topic.get(topic)
@@ -291,13 +304,15 @@ class OffsetTable:
         *,
         idle_since_ms: int | None,
         subscribed: Collection[str],
+        log_start: LogStart,
         jumps: Jumps = NO_JUMPS,
     ) -> Iterator[tuple[str, int]]:
         """Yield the topic and partition of each expired offset (KIP-211).
 
         The retention period starts at the commit, or at the time when the group became empty
         (``idle_since_ms``) if that is later. An offset does not expire if its topic is in
-        ``subscribed``, or if an open transaction may replace it.
+        ``subscribed``, or if an open transaction may replace it. Unlike in Kafka, it does not
+        expire while the log has that position either: the group would skip or repeat records.
         """
         for topic, of_topic in self._by_topic.items():
             if topic in subscribed:
@@ -309,5 +324,7 @@ class OffsetTable:
                 elif idle_since_ms is not None:
                     since = max(since, idle_since_ms)
                 over = now_ms - jumps.undo(since) >= lifetime_ms
-                if over and (topic, partition) not in self._open:
+                if not over or (topic, partition) in self._open:
+                    continue
+                if offset.offset < log_start(topic, partition):
                     yield topic, partition

@@ -40,7 +40,7 @@ from pegel_broker.coordinator.group.modern.changes import (
 )
 from pegel_broker.coordinator.group.modern.group import ModernGroup
 from pegel_broker.coordinator.group.modern.topics import TopicIndex
-from pegel_broker.coordinator.group.offsets import CommittedOffset
+from pegel_broker.coordinator.group.offsets import CommittedOffset, LogStart
 from pegel_broker.coordinator.group.options import GroupOptions
 from pegel_broker.coordinator.group.records import (
     GroupMetadataValue,
@@ -56,6 +56,7 @@ from pegel_broker.coordinator.group.records import (
 from pegel_broker.coordinator.group.registry import Group, Groups, exists, is_empty, is_of_addon
 from pegel_broker.coordinator.group.sessions import Session
 from pegel_broker.coordinator.group.timer_keys import TimerKey, TimerKind
+from pegel_broker.coordinator.group.unused import unused_since_ms
 from pegel_broker.coordinator.group.vacancies import Vacancies
 from pegel_broker.coordinator.runtime import steps
 from pegel_broker.coordinator.runtime.effects import (
@@ -115,6 +116,7 @@ class GroupShard:
         offset_metadata_max_bytes: Callable[[], int] = lambda: 4_096,
         initial_rebalance_delay: Callable[[], float] = lambda: 3.0,
         addon_kinds: Sequence[Callable[[ShardState], AddOnGroups]] = (),
+        log_start: LogStart = lambda _topic, _partition: 0,
         is_standby: bool = False,
     ) -> None:
         self.options = options
@@ -151,6 +153,7 @@ class GroupShard:
             options,
             counters,
             self._vacancies.forget_if_vacant,
+            log_start,
         )
         # This maps each producer with an open transaction to the groups for which that transaction
         # has offsets.
@@ -698,6 +701,15 @@ class GroupShard:
         return effects
 
     # -- deletion
+
+    def is_unused_since(self, group_id: str, since_ms: int) -> bool:
+        """Whether the group still has no members, and no commit has followed or is about to."""
+        group = self.groups.get(group_id)
+        return (
+            group is not None
+            and unused_since_ms(group, since_ms) == since_ms
+            and not self._cleanup.has_commits_of(group_id)
+        )
 
     def delete_group(self, group_id: str, handle: Handle) -> Effects:
         """Delete an empty group and its offsets; respond with a tuple of one ErrorCode."""

@@ -220,6 +220,9 @@ class GroupLag:
         ranking = Ranking(self._replicas.image, self._further, MAX_SERIES)
         uncommitted: dict[str, Group] = {}
         for group in reversed(list(self.groups())):  # newest first, as they would displace the rest
+            if not group.members and self._coordinators.is_dormant(group):
+                await self._give_way(1)
+                continue
             await self._give_way(1 + ranking.add(group) + len(group.members))
             if not len(group.offsets) and len(uncommitted) < MAX_SERIES:
                 uncommitted[group.group_id] = group

@@ -1,6 +1,6 @@
 """Chooses the groups and topics whose lag a broker exports, and reads their positions.
 
-Groups stay for a week after their last use, so finished jobs may far outnumber the running groups.
+Groups count for a week after their last use, so finished jobs may far outnumber the running groups.
 Groups with members come first, and then those that have committed most recently.
 """
 

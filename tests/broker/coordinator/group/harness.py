@@ -77,6 +77,7 @@ class Coordinator:
     consumers: ConsumerOptions = field(default_factory=ConsumerOptions)
     initial_rebalance_delay: float = 0.0
     is_standby: bool = False
+    log_start: int = 2**62  # Retention has deleted the records of all offsets.
 
     def __post_init__(self) -> None:
         self.shard = GroupShard(
@@ -87,6 +88,7 @@ class Coordinator:
             consumer_options=lambda _: self.consumers,
             addon_kinds=[lambda shard: ShareGroupMembers(shard, lambda _: ShareGroupOptions())],
             initial_rebalance_delay=lambda: self.initial_rebalance_delay,
+            log_start=lambda _topic, _partition: self.log_start,
             is_standby=self.is_standby,
         )
 

@@ -13,6 +13,7 @@ from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel_broker.coordinator.group import cleanup
 from pegel_broker.coordinator.group.options import GroupOptions
+from pegel_broker.coordinator.group.unused import is_dormant, unused_since_ms
 from pegel_broker.coordinator.runtime import steps
 from tests.broker.coordinator.group.consumers import Cluster
 from tests.broker.coordinator.group.harness import GROUP, Coordinator
@@ -236,3 +237,46 @@ def test_groups_have_exactly_the_offsets_of_the_topics_that_exist(
     c.hold = False
     c.advance(10)
     assert stored(c.fail_over()) == len(expected)
+
+
+@pytest.mark.parametrize("expires_in_ms", [None, 1_000])
+def test_an_offset_expires_only_once_the_log_no_longer_has_its_position(expires_in_ms) -> None:
+    c = Coordinator(MINUTE, log_start=7)
+    for partition, offset in enumerate((6, 7, 8)):
+        c.commit_offset(offset, partition=partition, expires_in_ms=expires_in_ms)
+    c.advance(6_000)
+    assert [c.committed(partition) for partition in range(3)] == [-1, 7, 8]
+    c.log_start = 9
+    c.advance(1_300)
+    assert c.shard.groups == {}
+
+
+def test_offsets_do_not_expire_by_a_clock_that_is_in_doubt() -> None:
+    c = Coordinator(MINUTE)
+    c.commit_offset(7)
+    doubted = c.moment._replace(seconds=600, wall_ms=2**50, trusted_ms=c.moment.wall_ms)
+    for _ in range(3):
+        c.perform(c.shard.on_time(doubted))
+    assert c.committed() == 7
+
+
+def test_a_group_is_not_unused_while_a_commit_is_being_replicated() -> None:
+    c = Coordinator()
+    c.commit_offset(7)
+    c.commit_offset(7, group="other")
+    c.hold = True
+    c.commit_offset(1, partition=1)
+    assert not c.shard.is_unused_since(GROUP, c.moment.wall_ms)
+    assert c.shard.is_unused_since("other", c.moment.wall_ms)
+
+
+def test_a_new_coordinator_knows_when_the_last_member_has_left() -> None:
+    c = Cluster(MINUTE)
+    join = {"rebalance_timeout_ms": 1, "subscribed_topic_names": ["topic"], "topic_partitions": []}
+    c.ask(member_id="m", member_epoch=0, **join)
+    assert unused_since_ms(c.shard.groups[GROUP], 0) is None
+    c.advance(3)
+    c.ask(member_id="m", member_epoch=-1)
+    group, now = c.fail_over().shard.groups[GROUP], c.moment
+    assert unused_since_ms(group, 0) == now.wall_ms
+    assert (is_dormant(group, now, 1), is_dormant(group, now, 0)) == (False, True)

@@ -84,7 +84,7 @@ async def _coordinator(
         persister.summary = summary
     replica = SimpleNamespace(ready=True, failed=False, machine=SimpleNamespace(groups=groups))
     runtime = SimpleNamespace(partitions=lambda: [0], shard=lambda _: replica)
-    coordinators: Any = SimpleNamespace(groups=runtime)
+    coordinators: Any = SimpleNamespace(groups=runtime, is_dormant=lambda _group: False)
     world = replace(member.world, clock=LaterClock())
     lag = GroupLag(
         world,

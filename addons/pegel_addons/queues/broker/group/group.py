@@ -18,6 +18,8 @@ from pegel_broker.coordinator.group.offsets import OffsetTable
 
 # By topic id: its name, and partitions whose state the persister has.
 States = dict[UUID, tuple[str, frozenset[int]]]
+# The memory of one partition's state at the persister.
+_STATE_BYTES = 1_250
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,6 +113,10 @@ class ShareGroup(ModernGroup[ShareMember]):
     @property
     def state(self) -> str:
         return "Stable" if self.members else "Empty"
+
+    @property
+    def further_bytes(self) -> int:
+        return _STATE_BYTES * sum(len(numbers) for _, numbers in self.state_partitions.values())
 
     @property
     def topic_names(self) -> set[str]:

@@ -414,7 +414,9 @@ class ShareGroupMembers:
             changes.also(partial(self._keep, now, group.group_id, member_id))
         self._follow_topics(changes, group, changed=True)
         if not group.members:  # nothing is left to assign
-            value = r.TargetMetadataValue(assignment_epoch=group.epoch, assignment_timestamp=0)
+            value = r.TargetMetadataValue(
+                assignment_epoch=group.epoch, assignment_timestamp=now.wall_ms
+            )
             changes.write(group, r.TARGET_METADATA, value)
 
     # -- time

@@ -169,7 +169,7 @@ def update_target(work: GroupOperation, group: ConsumerGroup) -> None:
     wait = due - work.now.wall_ms
     # Never wait longer than the assignment interval. Otherwise a wall clock that was set back could
     # leave the group without a new target assignment for a long time.
-    if group.assignment_time_ms and 0 < wait <= work.options.assignment_interval_ms:
+    if group.target and 0 < wait <= work.options.assignment_interval_ms:
         work.set_timer(TimerKind.ASSIGNMENT, group.group_id, "", wait)
         return
     assignor = ASSIGNORS[preferred_assignor(group, work.options.assignors)]
@@ -238,7 +238,9 @@ def remove_members(work: GroupOperation, group: ConsumerGroup, member_ids: Itera
         work.changes.write(group, r.REGULAR_EXPRESSION, None, pattern)
     follow_topics(work, group, changed=True)
     if not group.members:
-        # The group is empty, so there is nothing to assign. The next member that joins need not
-        # wait for the assignment interval.
-        value = r.TargetMetadataValue(assignment_epoch=group.epoch, assignment_timestamp=0)
+        # The group is empty, so there is nothing to assign. The time says since when the group
+        # is unused. Without a target, the next member does not wait for the assignment interval.
+        value = r.TargetMetadataValue(
+            assignment_epoch=group.epoch, assignment_timestamp=work.now.wall_ms
+        )
         work.changes.write(group, r.TARGET_METADATA, value)

@@ -90,7 +90,7 @@ class ModernGroup(ABC, Generic[M]):
         epoch, metadata_hash: the group epoch, and a hash of the subscribed topics at the start of
             that epoch.
         assignment_epoch, assignment_time_ms: the group epoch for which the target assignment was
-            computed, and the time of that computation.
+            computed, and the time of that computation, or at which the last member left.
         target: the target assignment, which maps each member id to the member's partitions. In a
             consumer group, no two members share a partition.
         subscribed: for each topic, the number of members that subscribe to it by name.
@@ -226,6 +226,11 @@ class ModernGroup(ABC, Generic[M]):
     def protocol_name(self) -> str | None:
         """Return None, because partitions are assigned by the coordinator and not by a client."""
         return None
+
+    @property
+    def further_bytes(self) -> int:
+        """The memory that the group's progress takes outside of ``offsets``."""
+        return 0
 
     def target_of(self, member_id: str) -> Partitions:
         return self.target.get(member_id, NO_PARTITIONS)
