@@ -18,8 +18,11 @@ class PegelError(Exception):
         code: Kafka's error code; an error that did not come from a broker has the closest code, or
             ``UNKNOWN_SERVER_ERROR``.
         retriable: the same call may succeed later without any change.
+        may_be_written: in the error of a send, whether a record may be in the log, now or later. If
+            not, sending it again cannot duplicate it.
     """
 
+    may_be_written = False
     default_code = ErrorCode.UNKNOWN_SERVER_ERROR
     default_retriable: bool | None = None
 
@@ -30,6 +33,16 @@ class PegelError(Exception):
         self.code = self.default_code if code is None else code
         chosen = self.default_retriable if retriable is None else retriable
         self.retriable = self.code.retriable if chosen is None else chosen
+
+
+def with_outcome(error: PegelError, may_be_written: bool) -> PegelError:
+    """Return a copy of ``error`` for certain records, since others may fail with the same error."""
+    copy = type(error).__new__(type(error), *error.args)
+    vars(copy).update(vars(error), may_be_written=may_be_written)
+    copy.__cause__ = error.__cause__
+    if hasattr(error, "__notes__"):
+        copy.__notes__ = list(error.__notes__)
+    return copy
 
 
 class ConnectionFailedError(PegelError):
@@ -154,10 +167,7 @@ class LogTruncationError(BrokerError):
 
 
 class DeliveryTimeoutError(PegelError):
-    """A record was not acknowledged within ``delivery_timeout``.
-
-    The message says whether the record may have been written.
-    """
+    """A record was not acknowledged within ``delivery_timeout``; see ``may_be_written``."""
 
     default_code = ErrorCode.REQUEST_TIMED_OUT
     default_retriable = False

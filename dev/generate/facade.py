@@ -187,8 +187,7 @@ BODIES = {
     "Producer.flush": '''
         def flush(self, timeout: float | None = None) -> None:
             DOC
-            with self._inner._sender.losses.flushing():  # also while the buffer is full
-                self._portal.call_within(timeout, self._inner.flush)
+            self._portal.flush(timeout)
     ''',
     "Producer.close": '''
         def close(self, timeout: float | None = None) -> None:

@@ -278,28 +278,6 @@ async def test_the_timeout_of_a_client_covers_all_that_it_owns(site, timeout):
     assert all(isinstance(error, pegel.ClosedError) for error in others)
 
 
-@pytest.mark.parametrize("call", ["send", "send_many", "delivery"])
-@simulated
-async def test_the_failure_of_a_cancelled_wait_is_logged(site, caplog, call):
-    async def send():
-        if call == "send":
-            await producer.send("orders", b"lost")
-        elif call == "send_many":
-            await producer.send_many("orders", [b"lost"])
-        else:
-            await (await producer.send_soon("orders", b"lost"))
-
-    producer = site.client.producer(delivery_timeout=8.0)
-    await send()
-    await _down_for(site, None)
-    sending = asyncio.create_task(send())
-    await asyncio.sleep(1.0)
-    sending.cancel()
-    await asyncio.sleep(10.0)
-    await producer.flush()
-    assert "1 record not acknowledged after the program had stopped waiting" in caplog.text
-
-
 @simulated
 async def test_a_cancelled_wait_does_not_hide_the_other_records_of_its_batch(site):
     producer = site.client.producer(delivery_timeout=8.0)
@@ -334,10 +312,10 @@ async def test_a_call_that_found_the_buffer_full_is_not_waited_for(site):
     producer = site.client.producer(batch_bytes=1000, buffer_bytes=3000)
     await producer.send("orders", b"first")
     async with _outage_ends_within(site, 6.5):
-        with pytest.raises(pegel.BufferFullError):
+        with pytest.raises(pegel.BufferFullError) as raised:
             await producer.send_many("orders", [bytes(900)] * 10, timeout=1.0)
-        with pytest.raises(pegel.ClosedError, match="3 records"):
-            await producer.close()
+        assert not raised.value.may_be_written
+        await producer.close()
 
 
 def test_what_counts_as_a_failure():

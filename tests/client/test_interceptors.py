@@ -269,7 +269,7 @@ async def test_a_cancelled_send_is_reported() -> None:
     assert witness.outcomes == [(b"0", "PegelError")]
 
 
-async def test_a_cancelled_call_has_one_outcome_even_if_its_record_is_written() -> None:
+async def test_a_cancelled_call_has_one_outcome_although_its_record_was_queued() -> None:
     witness = Witness()
     async with FakeCluster() as cluster, pegel.AsyncClient(cluster.bootstrap) as client:
         await client.create_topic("t")
@@ -283,7 +283,7 @@ async def test_a_cancelled_call_has_one_outcome_even_if_its_record_is_written() 
             task.cancel()
             with pytest.raises(asyncio.CancelledError):
                 await task
-        assert len(cluster.topics["t"].partitions[0].values()) == 3
+        assert len(cluster.topics["t"].partitions[0].values()) == 2
     assert sorted(witness.outcomes) == [(bytes(40), 1), (b"2", "PegelError")]
 
 

@@ -16,6 +16,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import AFTER_ANY_EXCEPTION, closing, leave_block
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST
+from pegel.cluster.outbox import Results
 from pegel.cluster.overlapping_closes import OverlappingCloses
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
@@ -37,6 +38,7 @@ from pegel.consumer.subscription import PartitionState, Subscription
 from pegel.consumer.topics import Topics
 from pegel.errors import CommitFailedError, ConnectionFailedError, RequestTimeoutError
 from pegel.metrics import clients
+from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.text.parsing.times import to_milliseconds
 from pegel.text.plurals import span
 from pegel.types import (
@@ -251,6 +253,8 @@ class Consumer(Generic[K, V]):
             ConcurrentReadError: another thread or task is in a loop over this consumer.
             CorruptResponseError: a batch is damaged or malformed; the message says what to do.
             BrokerError: the partition cannot be read. ClosedError: the consumer is closed.
+            PegelError: a record that this reader has sent without waiting has failed. Automatic
+                commits resume if you read on.
         """
         return await self._read(timeout, BY_HAND)
 
@@ -287,6 +291,7 @@ class Consumer(Generic[K, V]):
         Without ``offsets``, everything returned so far counts as processed, including the current
         batch or record; if the loop then ends, a new loop does not get that batch or record again.
         In a rebalance callback, a batch or record that the reader has not finished is left out.
+        The commit first waits for the records that the reader has sent, and raises their failure.
 
         Offsets of partitions that the group has revoked are left out with a warning, because their
         new owner may have committed higher ones. If such a partition has come back, that applies to
@@ -299,7 +304,8 @@ class Consumer(Generic[K, V]):
                 again whatever was read since the last commit.
             ValueError: no group, or ``commit="none"``. PegelError: not committed.
         """
-        group = (await self._started_or_leaving(timeout)).group
+        running = await self._started_or_leaving(timeout)
+        group = running.group
         if group is None or not self.has_group:
             raise ValueError('cannot commit: this consumer has no group, or has commit="none"')
         if self._progress.in_transaction:
@@ -314,6 +320,10 @@ class Consumer(Generic[K, V]):
             chosen = next_offsets(offsets)
         wait = self._lifecycle.timeout(timeout)
         if chosen:
+            if offsets is None and not self._cluster.outbox.is_idle:
+                wait = await _deliver(running.results, wait)
+            if (failure := running.results.take()) is not None:
+                raise failure
             try:
                 await group.offsets.commit(chosen, wait, in_hook=group.is_in_hook)
             except CommitFailedError as error:
@@ -696,6 +706,19 @@ class Consumer(Generic[K, V]):
         if self._progress.in_transaction:
             raise ValueError("the consumer is part of another transaction, which has to end first")
         return InTransaction(self._progress, running.group, self._options, running.seeker.rewind)
+
+
+async def _deliver(results: Results, timeout: float) -> float:
+    """Wait for the sends that a commit depends on; returns how much of ``timeout`` is left."""
+    ends = asyncio.get_running_loop().time() + timeout
+    try:
+        async with time_limit(timeout):
+            await results.settle()
+    except TimeoutError:
+        raise RequestTimeoutError(
+            f"nothing was committed, because earlier sends were not acknowledged in {span(timeout)}"
+        ) from None
+    return max(0.0, ends - asyncio.get_running_loop().time())
 
 
 def _deadline(timeout: float | None) -> float | None:

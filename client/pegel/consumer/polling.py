@@ -13,6 +13,8 @@ from contextlib import suppress
 from functools import partial
 from typing import Generic, cast
 
+from pegel.cluster.outbox import Results
+from pegel.cluster.owners import current_owner
 from pegel.config import ConsumerOptions
 from pegel.consumer.commits.group_offsets import GroupOffsets
 from pegel.consumer.fetching.fetcher import Fetcher
@@ -50,11 +52,12 @@ class Poller(Generic[K, V]):
         fetcher: Fetcher,
         buffer: FetchBuffer,
         group: GroupSession | StandaloneGroup | None,
+        results: Results,
         deserializers: Deserializers[K, V] | None,
     ) -> None:
         self._lifecycle, self._subscription, self._progress = lifecycle, subscription, progress
         self._fetcher, self._buffer, self._group = fetcher, buffer, group
-        self._deserializers = deserializers
+        self._results, self._deserializers = results, deserializers
         self._batch_size = options.max_records if options.fill_batches else None
         self._turns = LoopTurns(clock)
         self._commit_timer: asyncio.TimerHandle | None = None  # while records are read singly
@@ -121,14 +124,18 @@ class Poller(Generic[K, V]):
         if (pause := self._turns.pause()) is not None:
             await asyncio.sleep(pause)  # so that heartbeats and fetches run during a backlog
         group, buffer = self._group, self._buffer
+        self._results.on_read(current_owner())
         self._progress.come_back(reader)
         if group is not None:
             group.offsets.note_processed()
             group.came_back()
-            if not self._lifecycle.is_stopped:
-                group.offsets.gate.on_reading()
         batch = None
         try:
+            self._raise_failed_send()
+            if not self._lifecycle.is_stopped:
+                if group is not None:
+                    group.offsets.gate.on_reading()
+                self._results.forget()
             while True:
                 if records is not None and buffer.is_filling(records, across=across):
                     await self._wait_while(partial(buffer.is_filling, records, across=across), ends)
@@ -151,6 +158,10 @@ class Poller(Generic[K, V]):
                 group.went_away(busy=batch is not None)
         return batch
 
+    def _raise_failed_send(self) -> None:
+        if (error := self._results.take()) is not None:
+            raise error
+
     async def _wait_while(self, is_filling: Callable[[], bool], ends: float | None) -> None:
         self._fetcher.wake()
         soon = asyncio.get_running_loop().time() + _FILL_TIMEOUT
@@ -167,6 +178,7 @@ class Poller(Generic[K, V]):
         if group is not None and group.failure is not None:  # others may own the partitions now
             raise group.failure.with_traceback(None)
         self._lifecycle.check_open()
+        self._raise_failed_send()
         if self._lifecycle.is_stopped:
             return None
         if group is not None and not group.is_ready:

@@ -11,6 +11,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import within_deadline
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST
+from pegel.cluster.outbox import Results
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.choice import Choice
@@ -69,6 +70,9 @@ class RunningConsumer(Generic[K, V]):
         self.buffer = buffer = FetchBuffer(
             fetcher, stats, cluster.clock, options=options, moved=self._on_moved
         )
+        self._progress = progress
+        has_commits = options.group is not None and options.commit != "none"
+        self.results = Results(cluster.outbox, self._on_failed_send, has_commits=has_commits)
         new_offsets = partial(
             GroupOffsets,
             cluster=cluster,
@@ -76,6 +80,7 @@ class RunningConsumer(Generic[K, V]):
             subscription=subscription,
             progress=progress,
             fetcher=fetcher,
+            results=self.results,
             ends=ends,
             transaction_wait=transaction_wait,
         )
@@ -113,6 +118,7 @@ class RunningConsumer(Generic[K, V]):
             fetcher=fetcher,
             buffer=buffer,
             group=self.group,
+            results=self.results,
             deserializers=deserializers,
         )
         self.seeker = Seeker(
@@ -125,6 +131,10 @@ class RunningConsumer(Generic[K, V]):
             buffer=buffer,
             offsets=None if self.group is None else self.group.offsets,
         )
+
+    def _on_failed_send(self) -> None:
+        self._progress.interrupt()
+        self.fetcher.wake_readers()
 
     def _on_moved(self, state: PartitionState, before: int) -> None:
         if self.group is not None:

@@ -108,6 +108,7 @@ class PartitionQueue:
         assert not self.needs_epoch
         self.recovering = False
         batch = self.pending.popleft()
+        batch.is_sealed = True
         if batch is self.open:
             self.open = None
         if self.sequences is not None and batch.sequence == NO_SEQUENCE:
@@ -210,15 +211,19 @@ class PartitionQueue:
             not self.pending or self.pending[0].number > number
         )
 
+    def drop(self, batch: ProducerBatch) -> None:
+        """Remove a pending batch for good."""
+        self.pending.remove(batch)
+        if batch is self.open:
+            self.open = None
+        self._on_gone(batch)
+
     def drop_expired(self, now: float) -> list[ProducerBatch]:
         """Batches past their deadline; those in flight stay there until they are answered."""
         expired = [b for b in self.in_flight if b.deadline <= now and not b.done]
         while self.pending and self.pending[0].deadline <= now:
-            batch = self.pending.popleft()
-            if batch is self.open:
-                self.open = None
-            self._on_gone(batch)
-            expired.append(batch)
+            expired.append(self.pending[0])
+            self.drop(self.pending[0])
         return expired
 
 

@@ -8,38 +8,48 @@ from __future__ import annotations
 
 import asyncio
 
-from pegel.errors import RequestTimeoutError
-from pegel.producer.batch import ProducerBatch, on_send_cancelled
+from pegel.errors import PegelError, RequestTimeoutError, with_outcome
+from pegel.producer.batch import ManyDelivery, ProducerBatch
+from pegel.producer.sender import Sender
 from pegel.runtime.scheduling.timeouts import time_limit_at
 from pegel.text.plurals import span
 from pegel.types import RecordMetadata
 
 
-async def acknowledged(batch: ProducerBatch, index: int) -> RecordMetadata:
-    """Metadata of the record with this index in ``batch``; raises the reason if it failed."""
+async def acknowledged(
+    sender: Sender, batch: ProducerBatch, index: int, ends: float | None, timeout: float | None
+) -> RecordMetadata:
+    """Return the metadata of the record with this index in ``batch``, or raise why it failed.
+
+    At the loop time ``ends``, and after a cancellation, the record is withdrawn if possible.
+    """
     while True:
         waiter = batch.waiter()
         try:
-            await waiter
-        except BaseException as error:
+            if ends is None:
+                await waiter
+            else:
+                async with time_limit_at(ends):
+                    await waiter
+        except (TimeoutError, asyncio.CancelledError) as error:
             batch.leave(waiter)
-            if isinstance(error, asyncio.CancelledError):
-                on_send_cancelled(batch, index)
+            delivery = ManyDelivery()
+            delivery.add(batch, index, 1)
+            is_cancelled = isinstance(error, asyncio.CancelledError)
+            may_be_written = sender.withdraw(delivery, is_cancelled=is_cancelled)
+            if not is_cancelled:
+                raise timed_out(batch.topic, timeout, 1, may_be_written) from None
             raise
         if batch.halves is None:
             return batch.metadata(index, batch.result())
         left, right = batch.halves
-        batch, index = (left, index) if index < len(left) else (right, index - len(left))
+        middle = len(left.values)
+        batch, index = (left, index) if index < middle else (right, index - middle)
 
 
-async def acknowledged_within(
-    batch: ProducerBatch, index: int, ends: float, timeout: float
-) -> RecordMetadata:
-    """Like ``acknowledged``, but raise RequestTimeoutError at the loop time ``ends``."""
-    try:
-        async with time_limit_at(ends):
-            return await acknowledged(batch, index)
-    except TimeoutError:
-        raise RequestTimeoutError(
-            f"{batch.topic}: no acknowledgement in {span(timeout)}; the record may still be written"
-        ) from None
+def timed_out(topic: str, timeout: float | None, count: int, may_be_written: bool) -> PegelError:
+    outcome = "the record was not written" if count == 1 else "the records were not written"
+    if may_be_written:
+        outcome = f"{'the record' if count == 1 else 'some records'} may still be written"
+    error = RequestTimeoutError(f"{topic}: no acknowledgement in {span(timeout or 0)}; {outcome}")
+    return with_outcome(error, may_be_written)

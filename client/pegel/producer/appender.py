@@ -13,6 +13,7 @@ from typing import Any
 
 from pegel.arguments.integers import as_int
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.owners import Owner
 from pegel.producer.accumulator import PartitionQueue
 from pegel.producer.batch import ManyDelivery, ProducerBatch
 from pegel.producer.checks import as_fields, check_timestamp, record_size
@@ -138,6 +139,7 @@ class RecordAppender:
         parts: Iterable[tuple[int | None, Sequence[int], ManyDelivery]],
         deadline: float,
         check_goes_on: Callable[[int], None],
+        owner: Owner | None,
     ) -> None:
         """As ``_put``, for each partition with the indexes of its records; pauses after many.
 
@@ -159,6 +161,7 @@ class RecordAppender:
                     records=some,
                     deadline=deadline,
                     check_goes_on=check_goes_on,
+                    owner=owner,
                 )
                 since_pause += len(some.values)
 
@@ -171,6 +174,7 @@ class RecordAppender:
         records: Columns,
         deadline: float,
         check_goes_on: Callable[[int], None],
+        owner: Owner | None,
     ) -> None:
         """Split into batches; without a partition, they are spread over all ``count`` of them."""
         sender, limit = self._sender, self._batch_bytes
@@ -198,6 +202,7 @@ class RecordAppender:
             # The open batch may have been sent while this call waited, so ask the queue again.
             batch = sender.open_batch(queue, size)
             values, keys, headers, timestamps, _ = records.part(start, stop)
+            batch.own(len(batch.values), owner)
             delivery.add(batch, batch.extend(values, keys, headers, timestamps, size), stop - start)
             sender.wake()
             start = stop

@@ -10,14 +10,15 @@ from inspect import isawaitable
 from types import TracebackType
 from typing import Any, Final
 
+from pegel.cluster.outbox import Loss, Losses
+from pegel.cluster.owners import Owner, sending_for
+from pegel.errors import PegelError, with_outcome
 from pegel.producer.headers import frozen
 from pegel.producer.idempotence import NO_IDENTITY, NO_SEQUENCE, SEQUENCES, ProducerIdentity
-from pegel.producer.losses import Loss, Losses
 from pegel.producer.sparse_columns import fit, put_at
 from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.protocol.record_batch.encode import Headers
-from pegel.text.plurals import counted
 from pegel.types import OffsetRange, RecordMetadata, SendResult
 
 _log = logging.getLogger("pegel.producer")
@@ -55,11 +56,12 @@ class ProducerBatch:
         deadline: loop time at which the batch fails.
         done: the batch was acknowledged, was split, or has failed.
         error: why the batch failed.
-        alone: records without a delivery; the call that sent them is waiting for them.
-        awaited: records whose delivery somebody awaits, or has got a result or an error for.
+        owners: the index at which each run of one owner's records begins; ``owner`` has the last
+            run. Records without an owner are awaited by the call that has sent them.
+        is_sealed: the batch has been taken for a request, so its records cannot change any more.
+        withdrawn: one bit for each record that is left out. The other records keep their indexes,
+            and only they count in the batch's length.
         callbacks: the delivery callbacks of its records, if any, until they are called.
-        loss: once the batch has failed, counts the records whose failure nobody has been told
-            about.
         number, span: the batch's place in the order of the partition; halves share the span.
         maybe_written: an attempt with the current identity and sequence ended with an unknown
             result.
@@ -69,17 +71,18 @@ class ProducerBatch:
     """
 
     __slots__ = (
-        "_abandoned",
+        "_awaited",
+        "_called",
+        "_late",
         "_loop",
         "_losses",
+        "_lost",
         "_overdue",
         "_reserved_at",
         "_reserved_from",
         "_result",
         "_trace",
         "_waiters",
-        "alone",
-        "awaited",
         "callbacks",
         "created",
         "deadline",
@@ -89,10 +92,12 @@ class ProducerBatch:
         "halves",
         "headers",
         "identity",
+        "is_sealed",
         "keys",
-        "loss",
         "maybe_written",
         "number",
+        "owner",
+        "owners",
         "partition",
         "sequence",
         "size",
@@ -101,6 +106,7 @@ class ProducerBatch:
         "topic",
         "unrefused",
         "values",
+        "withdrawn",
     )
 
     def __init__(
@@ -119,7 +125,7 @@ class ProducerBatch:
         self.size = 0
         self.created, self.deadline = created, deadline
         self.done = False
-        self.error: Exception | None = None
+        self.error: PegelError | None = None
         self._trace: TracebackType | None = None
         self._result = _NO_RESULT
         self._loop = loop
@@ -128,12 +134,16 @@ class ProducerBatch:
         self.sequence = NO_SEQUENCE
         self.encoded: bytearray | None = None
         self._reserved_from = self._reserved_at = 0
-        self.alone = 0
-        self.awaited = 0
+        self.owner: Owner | None = None
+        self.owners: list[tuple[int, Owner | None]] = []
         self.callbacks: Callbacks | None = None
-        self.loss: Loss | None = None
+        self.is_sealed = False
+        self.withdrawn = 0
+        # One bit for each record whose error goes to a wait, or to a callback.
+        self._awaited = self._called = 0
+        self._late: list[tuple[Owner, int, bool]] = []  # see ``on_late``
         self._losses: Losses | None = None  # the producer's, once the batch has failed
-        self._abandoned = 0  # one bit for each record whose wait was cancelled
+        self._lost: list[tuple[Loss, int]] = []  # with the bits of the records that each counts
         self._overdue = 0  # one bit for each record of which the program knows that it is late
         self.maybe_written = False
         self.unrefused = 0
@@ -142,7 +152,13 @@ class ProducerBatch:
         self.halves: tuple[ProducerBatch, ProducerBatch] | None = None
 
     def __len__(self) -> int:
-        return len(self.values)
+        return len(self.values) - self.withdrawn.bit_count() if self.withdrawn else len(self.values)
+
+    def own(self, first: int, owner: Owner | None) -> None:
+        """The records from this index on belong to ``owner``."""
+        if owner is not self.owner:
+            self.owner = owner
+            self.owners.append((first, owner))
 
     def add(
         self, value: bytes | None, key: bytes | None, headers: Headers, timestamp: int, size: int
@@ -214,11 +230,12 @@ class ProducerBatch:
         """The encoded batch; encoded once for each identity and sequence number."""
         if self.encoded is None:
             count = len(self.values)
+            times = self.timestamps
             self.encoded = encode_batch(
-                self.values,
-                keys=fit(self.keys, count, None) if self.keys else None,
-                headers=fit(self.headers, count, ()) if self.headers else None,
-                timestamps=self.timestamps,
+                self._kept(self.values),
+                keys=self._kept(fit(self.keys, count, None)) if self.keys else None,
+                headers=self._kept(fit(self.headers, count, ())) if self.headers else None,
+                timestamps=times if isinstance(times, int) else self._kept(times),
                 codec=codec,
                 level=level,
                 producer_id=self.identity.producer_id,
@@ -228,45 +245,68 @@ class ProducerBatch:
             )
         return self.encoded
 
+    def _kept(self, column: list[Any]) -> list[Any]:
+        if not self.withdrawn:
+            return column
+        bits = f"{self.withdrawn:0{len(column)}b}"[::-1]
+        return [item for item, bit in zip(column, bits, strict=True) if bit == "0"]
+
+    def withdraw(self, first: int, count: int) -> int:
+        """Leave these records out; returns the bytes that they no longer take."""
+        assert not self.is_sealed
+        self.withdrawn |= _bits(first, count)
+        freed = sum([len(value or b"") for value in self.values[first : first + count]])
+        self.values[first : first + count] = [None] * count
+        self.size -= freed
+        return freed
+
     def assign(self, identity: ProducerIdentity, sequence: int) -> None:
         """Set identity and sequence. Bytes already in transmission are left unchanged."""
         self.identity, self.sequence = identity, sequence
         self.maybe_written = False
         self.encoded = None
 
-    @property
-    def unawaited(self) -> int:
-        """Records with a delivery that nobody has awaited yet."""
-        return max(0, len(self.values) - self.alone - self.awaited - self._abandoned.bit_count())
-
     def on_awaited(self, first: int, count: int) -> None:
-        """Somebody awaits these records and sees their errors; ``flush`` need not."""
-        self.awaited += count
-        resumed = 0
-        if self._abandoned:
-            bits = self._abandoned & _bits(first, count)
-            self._abandoned ^= bits
-            resumed = bits.bit_count()
-        if self.loss is not None:
-            self.loss.on_awaited(count - resumed)
+        """Somebody awaits these records, and so gets their error."""
+        if self.done and self.error is None:
+            return
+        bits = _bits(first, count)
+        self._awaited |= bits
+        for at, (loss, counted) in enumerate(self._lost):
+            loss.records -= (counted & bits).bit_count()
+            self._lost[at] = loss, counted & ~bits
 
     def on_abandoned(self, first: int, count: int) -> None:
-        """The wait for these records was cancelled. Their failure is logged, unless flush waits."""
-        self.awaited -= count
+        """The wait for these records was cancelled, so their error goes to their owners again."""
+        bits = _bits(first, count) & self._awaited
+        self._awaited ^= bits
         self.on_overdue(first, count)
-        if self.error is not None and self._losses is not None and self._losses.is_flushing:
-            self.loss = self._losses.add(self.error, count)
-            return
-        self._abandoned |= _bits(first, count)
-        if self.error is not None:
-            self._log_abandoned(count)
+        self._report(bits, [])
 
-    def _log_abandoned(self, count: int) -> None:
-        _log.error(
-            "%s not acknowledged after the program had stopped waiting: %s",
-            counted(count, "record"),
-            self.error,
-        )
+    def on_late(self, first: int, count: int, owner: Owner, is_told: bool) -> None:
+        """The send of these records could not withdraw them; see ``Losses.add_late``."""
+        bits = _bits(first, count)
+        self._awaited |= bits
+        self._overdue |= bits
+        self._late.append((owner, bits, is_told))
+        self._report(0, self._late[-1:])
+
+    def _report(self, chosen: int, late: list[tuple[Owner, int, bool]]) -> None:
+        """If the batch has failed, tell the owners of the ``chosen`` bits, and of ``late``."""
+        error, losses = self.error, self._losses
+        if error is None or losses is None:
+            return
+        by_owner: dict[Owner, int] = {}
+        end = len(self.values)
+        for first, owner in self.owners[::-1]:
+            if owner is not None and (bits := _bits(first, end - first) & chosen):
+                by_owner[owner] = by_owner.get(owner, 0) | bits
+            end = first
+        for known, theirs in by_owner.items():
+            untold = theirs & ~(self._awaited | self._called)
+            self._lost.append((losses.add(error, known, untold.bit_count()), untold))
+        for known, theirs, is_told in late:
+            losses.add_late(error, known, theirs.bit_count(), is_told=is_told)
 
     def on_overdue(self, first: int, count: int) -> None:
         """The program has been told that these records were not acknowledged in time."""
@@ -275,25 +315,21 @@ class ProducerBatch:
     @property
     def is_counted_on(self) -> bool:
         """Whether the program may still expect that one of the records is written."""
-        return self._overdue != (1 << len(self.values)) - 1
+        return self._overdue | self.withdrawn != (1 << len(self.values)) - 1
 
     def succeed(self, result: BatchResult) -> None:
         if not self.done:
             self._result = result
             self._finish()
 
-    def fail(self, error: Exception, losses: Losses | None = None) -> None:
-        """Fail all records; ``losses`` counts those whose error nobody is waiting for."""
+    def fail(self, error: PegelError, losses: Losses | None = None) -> None:
+        """Fail all records; ``losses`` gets those whose sends have returned."""
         if not self.done:
-            self._losses = losses
-            if losses is not None and losses.is_flushing:
-                self._abandoned = 0
-            if losses is not None and self.unawaited:
-                self.loss = losses.add(error, self.unawaited)
-            self.error, self._trace = error, error.__traceback__
-            if self._abandoned:
-                self._log_abandoned(self._abandoned.bit_count())
+            self.error, self._trace, self._losses = error, error.__traceback__, losses
+            if self.callbacks is not None:
+                self._called = self.callbacks.taking_errors()
             self._finish()
+            self._report(~self.withdrawn, self._late)
 
     def _finish(self) -> None:
         self.done = True
@@ -338,8 +374,8 @@ class ProducerBatch:
 
     def split(self) -> None:
         """Split into two halves, which take this batch's place and order."""
-        middle = len(self.values) // 2
-        assert middle > 0
+        assert len(self) > 1
+        middle = self._kept(list(range(len(self.values))))[len(self) // 2]
         assert self.span > 1
         halves: list[ProducerBatch] = []
         for start, end in ((0, middle), (middle, len(self.values))):
@@ -357,13 +393,22 @@ class ProducerBatch:
             half.span = self.span // 2
             half.unrefused = self.unrefused
             half.number = self.number + (half.span if start else 0)
-            # Those who already await a delivery will register again with the halves. For records
-            # without a delivery, it is not known which half they are in.
-            half.alone = max(0, len(half) - (len(self) - self.alone))
-            half._overdue = (self._overdue >> start) & _bits(0, len(half))
-            half._abandoned = (self._abandoned >> start) & _bits(0, len(half))
+            half.is_sealed = self.is_sealed
+            for first, owner in self.owners:
+                if first < end:
+                    half.own(max(0, first - start), owner)
+            mine = _bits(0, end - start)
+            half.withdrawn = (self.withdrawn >> start) & mine
+            half._awaited = (self._awaited >> start) & mine
+            half._overdue = (self._overdue >> start) & mine
+            half._late = [
+                (who, its, is_told)
+                for who, bits, is_told in self._late
+                if (its := (bits >> start) & mine)
+            ]
             if self.sequence != NO_SEQUENCE:
-                half.assign(self.identity, (self.sequence + start) % SEQUENCES)
+                before = len(halves[0]) if halves else 0
+                half.assign(self.identity, (self.sequence + before) % SEQUENCES)
             halves.append(half)
         halves[1].size = self.size - halves[0].size
         self.halves = (halves[0], halves[1])
@@ -371,6 +416,8 @@ class ProducerBatch:
 
     def metadata(self, index: int, result: BatchResult) -> RecordMetadata:
         offset = -1 if result.base_offset < 0 else result.base_offset + index
+        if self.withdrawn and offset >= 0:
+            offset -= (self.withdrawn & _bits(0, index)).bit_count()
         time = result.log_append_time if result.log_append_time >= 0 else self.timestamp(index)
         found: RecordMetadata = _new_tuple(
             RecordMetadata, (self.topic, self.partition, offset, time)
@@ -384,11 +431,10 @@ class Delivery:
     It can be awaited at any time, repeatedly, and by several tasks.
     """
 
-    __slots__ = ("_awaited", "_batch", "_index")
+    __slots__ = ("_batch", "_index")
 
     # Set by ``deliver``: there is one object per record, and calling a constructor in Python would
     # take as long as everything else together.
-    _awaited: bool
     _batch: ProducerBatch
     _index: int
 
@@ -401,7 +447,7 @@ class Delivery:
         while True:
             self._follow()
             batch = self._batch
-            self._on_awaited()
+            batch.on_awaited(self._index, 1)
             if batch.done:
                 return batch.metadata(self._index, batch.result())
             waiter = batch.waiter()
@@ -413,49 +459,25 @@ class Delivery:
             finally:
                 batch.leave(waiter)
 
-    def _on_awaited(self) -> None:
-        if not self._awaited:
-            self._awaited = True
-            self._batch.on_awaited(self._index, 1)
-
     def on_cancelled(self) -> None:
         """The wait is being cancelled, by a timeout or otherwise."""
         self._follow()
-        self._on_awaited()
-        self._awaited = False
         self._batch.on_abandoned(self._index, 1)
 
     def _follow(self) -> None:
         """If the batch was split, continue with the half that has the record."""
         while self._batch.halves is not None:
             left, right = self._batch.halves
-            in_left = self._index < len(left)
+            in_left = self._index < len(left.values)
             self._batch = left if in_left else right
-            self._index -= 0 if in_left else len(left)
-            self._awaited = False
+            self._index -= 0 if in_left else len(left.values)
 
 
 def deliver(batch: ProducerBatch, index: int) -> Delivery:
     """The delivery of the record with this index in ``batch``."""
     delivery = Delivery()
-    delivery._batch, delivery._index, delivery._awaited = batch, index, False
+    delivery._batch, delivery._index = batch, index
     return delivery
-
-
-def on_send_cancelled(batch: ProducerBatch, index: int) -> None:
-    """Handle the cancellation of a ``send`` that is waiting for its record's acknowledgement.
-
-    ``send`` creates no ``Delivery``, and only counts its record in ``batch.alone``. The record gets
-    a delivery here, so that a later failure is reported as it is for a record from ``send_soon``.
-    """
-    delivery = deliver(batch, index)
-    delivery._follow()
-    batch = delivery._batch
-    if batch.alone:  # not always after a split
-        batch.alone -= 1
-        batch.awaited += 1
-        delivery._awaited = True
-    delivery.on_cancelled()
 
 
 # The tasks of async callbacks that are still running; the event loop has only weak references.
@@ -489,7 +511,7 @@ def takes_errors(on_delivery: OnDelivery) -> bool:
 class Callbacks:
     """The delivery callbacks of one batch, each with its record's index and caller's context."""
 
-    __slots__ = ("_batch", "_context", "_variables", "contexts", "functions", "indexes")
+    __slots__ = ("_batch", "_context", "_owner", "_variables", "contexts", "functions", "indexes")
 
     def __init__(self, batch: ProducerBatch) -> None:
         self._batch = batch
@@ -497,20 +519,32 @@ class Callbacks:
         self.functions: list[OnDelivery] = []
         self.contexts: list[Context] = []
         self._context: Context | None = None  # the latest, and what is set in it
+        self._owner: Owner | None = None
         self._variables: list[tuple[ContextVar[Any], Any]] = []
         batch.waiter().add_done_callback(self._on_done)
 
     def add(self, index: int, on_delivery: OnDelivery, context: Context) -> None:
         # With a copy for each record, the garbage collector would take as long as the callbacks.
-        if self._context is not None and (context is self._context or self._is_same(context)):
-            context = self._context
+        owner, latest = self._batch.owner, self._context
+        if latest is not None and owner is self._owner and self._is_same(context):
+            context = latest
         else:
-            self._context, self._variables = context, list(context.items())
+            self._variables = list(context.items())
+            if context.get(sending_for) is None:  # what a callback sends belongs to the same owner
+                context.run(sending_for.set, owner)
+            self._context, self._owner = context, owner
         self.indexes.append(index)
         self.functions.append(on_delivery)
         self.contexts.append(context)
 
+    def taking_errors(self) -> int:
+        """Return one bit for each record whose callback is the program's."""
+        pairs = zip(self.indexes, self.functions, strict=False)
+        return sum([1 << index for index, on_delivery in pairs if takes_errors(on_delivery)])
+
     def _is_same(self, context: Context) -> bool:
+        if context is self._context:
+            return True
         if len(context) != len(self._variables):
             return False
         for variable, content in self._variables:  # noqa: SIM110  # a generator takes longer
@@ -528,12 +562,14 @@ class Callbacks:
         for at in range(start, len(self.contexts)):
             index, on_delivery, context = self.indexes[at], self.functions[at], self.contexts[at]
             try:
-                if batch.halves is not None:
+                if batch.withdrawn and batch.withdrawn >> index & 1:
+                    context.copy().run(call, on_delivery, withdrawal(batch), None)
+                elif batch.halves is not None:
                     left, right = batch.halves
-                    if index < len(left):
+                    if index < len(left.values):
                         tell(left, index, on_delivery, context)
                     else:
-                        tell(right, index - len(left), on_delivery, context)
+                        tell(right, index - len(left.values), on_delivery, context)
                 elif batch.error is not None:
                     context.copy().run(call, on_delivery, batch.error, None)
                 else:
@@ -550,8 +586,13 @@ def tell(batch: ProducerBatch, index: int, on_delivery: OnDelivery, context: Con
     if callbacks is None:
         callbacks = batch.callbacks = Callbacks(batch)
     callbacks.add(index, on_delivery, context)
-    if takes_errors(on_delivery):
+    if batch.error is not None and takes_errors(on_delivery):
         batch.on_awaited(index, 1)
+
+
+def withdrawal(batch: ProducerBatch) -> PegelError:
+    """The error for the callbacks of records that have been withdrawn from ``batch``."""
+    return PegelError(f"{batch.topic}: the send has stopped waiting; the record was not written")
 
 
 def call_back(
@@ -579,37 +620,26 @@ async def _finish(callback: Awaitable[object]) -> None:
 class _Part:
     """Consecutive records of one batch, sent by the same call."""
 
-    __slots__ = ("_awaited", "_pieces", "batch", "count", "first")
+    __slots__ = ("_pieces", "batch", "count", "first")
 
     def __init__(self, batch: ProducerBatch, first: int, count: int) -> None:
         self.batch, self.first, self.count = batch, first, count
-        self._awaited = False
         self._pieces: tuple[_Part, ...] = ()
 
     @property
     def done(self) -> bool:
         return self.batch.done and all(piece.done for piece in self.pieces())
 
-    def on_awaited(self) -> None:
-        if not self._awaited:
-            self._awaited = True
-            self.batch.on_awaited(self.first, self.count)
-
-    def on_abandoned(self) -> None:
-        self.on_awaited()
-        self._awaited = False
-        self.batch.on_abandoned(self.first, self.count)
-
     def pieces(self) -> tuple[_Part, ...]:
         """The corresponding parts of the halves if the batch was split; otherwise empty."""
         if self.batch.halves is not None and not self._pieces:
             left, right = self.batch.halves
-            in_left = max(0, min(self.count, len(left) - self.first))
+            in_left = max(0, min(self.count, len(left.values) - self.first))
             pieces = []
             if in_left:
                 pieces.append(_Part(left, self.first, in_left))
             if in_left < self.count:
-                first = max(0, self.first - len(left))
+                first = max(0, self.first - len(left.values))
                 pieces.append(_Part(right, first, self.count - in_left))
             self._pieces = tuple(pieces)
         return self._pieces
@@ -637,14 +667,7 @@ class ManyDelivery:
     @property
     def was_sent(self) -> bool:
         """Whether a broker may have appended any of the records."""
-        parts = list(self._parts)
-        while parts:
-            part = parts.pop()
-            if pieces := part.pieces():
-                parts += pieces
-            elif part.batch.unrefused:
-                return True
-        return False
+        return any(batch.unrefused for batch, _, _ in self._places())
 
     @property
     def count(self) -> int:
@@ -668,26 +691,16 @@ class ManyDelivery:
             index -= part.count
         return None
 
-    def on_overdue(self) -> None:
-        """The program has been told that the call has timed out."""
-        for part in self._unsplit_parts():
-            part.batch.on_overdue(part.first, part.count)
-
-    def _on_cancelled(self) -> None:
-        """As for a ``Delivery``."""
-        for part in self._unsplit_parts():
-            part.on_abandoned()
-
-    def _unsplit_parts(self) -> list[_Part]:
-        """The parts, with their pieces in place of those whose batches were split."""
-        found: list[_Part] = []
+    def _places(self) -> list[tuple[ProducerBatch, int, int]]:
+        """Where the records are now: each batch or half, with the first index and the count."""
+        found: list[tuple[ProducerBatch, int, int]] = []
         parts = list(self._parts)
         while parts:
             part = parts.pop()
             if pieces := part.pieces():
                 parts.extend(pieces)
             else:
-                found.append(part)
+                found.append((part.batch, part.first, part.count))
         return found
 
     def __await__(self) -> Generator[object, None, SendResult]:
@@ -695,46 +708,41 @@ class ManyDelivery:
 
     async def _wait(self) -> SendResult:
         """Wait for all records; raise the first error, noting how many were acknowledged."""
-        for part in self._parts:
-            part.on_awaited()
+        for batch, first, count in self._places():
+            batch.on_awaited(first, count)
         ranges: list[OffsetRange] = []
-        error: BaseException | None = None
+        error: PegelError | None = None
         parts = self._parts[::-1]
         while parts:
             part = parts.pop()
-            part.on_awaited()
-            batch, first, count = part.batch, part.first, part.count
             try:
-                result = await batch.outcome()
+                result = await part.batch.outcome()
             except asyncio.CancelledError:
-                self._on_cancelled()
+                for batch, first, count in self._places():
+                    batch.on_abandoned(first, count)
                 raise
-            except Exception as caught:
+            except PegelError as caught:
                 error = error or caught
                 continue
-            pieces = part.pieces()
-            if pieces:
-                for piece in pieces:
-                    piece.on_awaited()
+            if pieces := part.pieces():
                 parts += reversed(pieces)
                 continue
-            one = batch.metadata(first, result)
-            ranges.append(OffsetRange(one.topic, one.partition, one.offset, count, one.timestamp))
-        if error is not None:
-            for part in self._unsplit_parts():  # another task's wait may have been cancelled
-                part.on_awaited()
-            if ranges:
-                error.add_note(
-                    f"{sum(r.count for r in ranges)} other records of the call were acknowledged"
-                )
-            raise error
-        return SendResult(tuple(ranges))
+            one = part.batch.metadata(part.first, result)
+            ranges.append(
+                OffsetRange(one.topic, one.partition, one.offset, part.count, one.timestamp)
+            )
+        if error is None:
+            return SendResult(tuple(ranges))
+        for batch, first, count in self._places():  # another task's wait may have been cancelled
+            batch.on_awaited(first, count)
+        error = with_outcome(error, self.was_sent)
+        if ranges:
+            error.add_note(
+                f"{sum(r.count for r in ranges)} other records of the call were acknowledged"
+            )
+        raise error
 
 
 def failed_parts(delivery: ManyDelivery) -> list[tuple[ProducerBatch, int, int]]:
     """The failed records of a delivery that is done: batch, first index and count."""
-    return [
-        (part.batch, part.first, part.count)
-        for part in delivery._unsplit_parts()
-        if part.batch.error is not None
-    ]
+    return [place for place in delivery._places() if place[0].error is not None]

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from itertools import repeat
 from typing import Any
@@ -11,8 +10,8 @@ from typing import Any
 from pegel.arguments.integers import as_int
 from pegel.cluster.client_info import ClientInfo
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.owners import Owner
 from pegel.config import ProducerOptions
-from pegel.errors import BufferFullError
 from pegel.producer.batch import Delivery, ManyDelivery, OnDelivery
 from pegel.producer.checks import as_column, check_columns
 from pegel.producer.interceptors import Intercepted, Interceptors, ProducerInterceptor, given_record
@@ -78,6 +77,7 @@ class InterceptedProducer(Producer[K_contra, V_contra]):
         headers: Iterable[GivenHeaders] | None,
         timestamps: Iterable[int | datetime] | int | None,
         timeout: float | None,
+        owner: Owner | None,
     ) -> ManyDelivery:
         wait = self._delivery_timeout if timeout is None else timeout
         ends = self._loop.time() + wait
@@ -85,24 +85,19 @@ class InterceptedProducer(Producer[K_contra, V_contra]):
         delivery = ManyDelivery()
         if not sent:
             return delivery
-        chunk = RecordChunk(topic, 0, self._cluster.clock.wall_ms())
+        chunk = RecordChunk(topic, 0, self._cluster.clock.wall_ms(), owner)
         chunk.callbacks = list(sent)
         try:
             await self._fill(chunk, sent, wait)
             transaction = self._transaction()
             chosen = dict.fromkeys(chunk.partitions)
             async with self._turn(topic, chunk.sizes, ends - self._loop.time(), chosen) as count:
-                await self._append_chunk(chunk, count, ends, transaction)
+                with self._withdrawing(_deliveries(chunk)):
+                    await self._append_chunk(chunk, count, ends, transaction)
         except BaseException as error:
             for one in chunk.tell():
                 assert isinstance(one, Intercepted)
                 one.refused(error)
-            if isinstance(error, BufferFullError):
-                for _, part in chunk.parts:
-                    part.on_overdue()
-            elif isinstance(error, asyncio.CancelledError):
-                for _, part in chunk.parts:
-                    part._on_cancelled()
             raise
         for _, part in chunk.parts:
             delivery.extend(part)
@@ -157,3 +152,9 @@ class InterceptedProducer(Producer[K_contra, V_contra]):
             [record.headers or () for record in records],
             [record.timestamp for record in records],
         )
+
+
+def _deliveries(chunk: RecordChunk) -> Iterator[ManyDelivery]:
+    """The deliveries that the chunk has when the iteration begins."""
+    for _, delivery in chunk.parts:
+        yield delivery

@@ -137,6 +137,7 @@ class Intercepted(DeliveryWatcher, Generic[K, V]):
         reason: Any = error
         if not isinstance(error, Exception):
             reason = PegelError(f"interrupted by {error!r}; the record may still be written")
+            reason.may_be_written = True
         self._tell(reason, None)
 
     def _tell(self, error: Exception | None, metadata: RecordMetadata | None) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 
+from pegel.cluster.outbox import Whose
 from pegel.producer.sender import Sender
 
 
@@ -26,21 +27,18 @@ class ProducerOutput:
     def delivered(self) -> int:
         return self._sender.acknowledged
 
-    @property
-    def unraised_failure(self) -> Exception | None:
-        return self._sender.losses.first
-
     def hurry(self, change: int) -> None:
         self._sender.hurry(change)
 
-    async def settle(self, *, with_awaited: bool) -> None:
+    async def settle(self, whose: Whose | None = None) -> None:
         if self.wait_for_arriving is not None:
             await self.wait_for_arriving()
-        batches = [b for b in self._sender.unfinished() if with_awaited or len(b) > b.alone]
+        batches = self._sender.unfinished()
         while batches:
             batch = batches.pop()
-            # The program has been told that the others are late, and has gone on without them.
-            if not batch.done and batch.is_counted_on:
+            owners = [owner for _, owner in batch.owners if owner is not None]
+            counts = (owners or batch.is_counted_on) if whose is None else any(map(whose, owners))
+            if counts and not batch.done:
                 waiter = batch.waiter()
                 try:
                     await waiter

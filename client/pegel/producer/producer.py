@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import asyncio
 from array import array
+from asyncio import current_task
 from collections.abc import (
     AsyncIterator,
     Awaitable,
     Callable,
     Collection,
     Iterable,
+    Iterator,
     Mapping,
     Sequence,
 )
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, contextmanager
 from contextvars import copy_context
 from datetime import datetime
 from functools import partial
@@ -30,18 +32,19 @@ from pegel.cluster.metadata import Metadata
 from pegel.cluster.network.connection import Connection
 from pegel.cluster.network.pool import other_loop
 from pegel.cluster.overlapping_closes import OverlappingCloses
+from pegel.cluster.owners import Owner, current_owner, next_moment, owner_behind
 from pegel.config import ProducerOptions
 from pegel.consumer.consumer import Consumer
 from pegel.errors import (
-    BufferFullError,
     ClosedError,
     PegelError,
     RequestTimeoutError,
     TransactionError,
+    with_outcome,
 )
 from pegel.producer import unclosed
 from pegel.producer.accumulator import BufferMemory
-from pegel.producer.acknowledgement import acknowledged, acknowledged_within
+from pegel.producer.acknowledgement import acknowledged, timed_out
 from pegel.producer.appender import AT_ONCE, Place, RecordAppender, SerializedRecord, pause_before
 from pegel.producer.batch import (
     Delivery,
@@ -49,7 +52,6 @@ from pegel.producer.batch import (
     OnDelivery,
     call_back,
     deliver,
-    takes_errors,
     tell,
 )
 from pegel.producer.checks import (
@@ -113,7 +115,6 @@ class Producer(Generic[K_contra, V_contra]):
         self._chooses = callable(options.partitioner)  # the user's function chooses for keys
         self._converts = self.serializers.are_needed
         self._loop = asyncio.get_running_loop()
-        self._loop_runs = self._loop.is_running
         self._appender = RecordAppender(cluster, self._sender, int(options.batch_bytes))
         self._closed = False
         self._closes = OverlappingCloses("the producer", has_writes=True, has_callbacks=False)
@@ -164,12 +165,12 @@ class Producer(Generic[K_contra, V_contra]):
                 values and headers is written as UTF-8.
             partition: by default, chosen by the key's hash, or evenly if there is no key.
             timestamp: an aware datetime, or milliseconds since the epoch; by default, now.
-            timeout: seconds to wait; by default, the producer's ``delivery_timeout``. The record
-                may still be written after a time-out.
+            timeout: seconds to wait; by default, the producer's ``delivery_timeout``. After a
+                timeout or a cancellation, a record that has not left this process is withdrawn.
 
         Raises:
             TopicNotFoundError, RecordTooLargeError, DeliveryTimeoutError, BufferFullError,
-                BrokerError: the record was not acknowledged.
+                BrokerError: the record was not acknowledged; see the error's ``may_be_written``.
             TypeError, ValueError: a value that no record can contain.
         """
         self._check_loop()
@@ -182,11 +183,9 @@ class Producer(Generic[K_contra, V_contra]):
             data, key_data = self.serializers.record(topic, value, key)
         record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
         _, batch, index = self._put_now(record) or await self._put_later(record, ends)
-        batch.alone += 1
+        batch.own(index, None)
         self._sender.wake()
-        if ends is None:
-            return await acknowledged(batch, index)
-        return await acknowledged_within(batch, index, ends, timeout or 0)
+        return await acknowledged(self._sender, batch, index, ends, timeout)
 
     async def send_soon(
         self,
@@ -201,9 +200,10 @@ class Producer(Generic[K_contra, V_contra]):
     ) -> Delivery:
         """Queue one record without waiting for its acknowledgement; the result reports the outcome.
 
-        Waits only for the metadata of a new topic and for space in the buffer. Failures that nobody
-        waits for are raised by ``flush`` and ``close``. Records sent in quick succession may share
-        one ``timestamp``, that of the first.
+        Waits only for the metadata of a new topic and for space in the buffer. A failure that you
+        do not wait for goes to this thread, task or job: its ``flush``, or its next read from a
+        consumer, raises the error. Records sent in quick succession may share one ``timestamp``,
+        that of the first.
 
         Args:
             on_delivery: called with the error, or with ``None`` and the ``RecordMetadata``, in the
@@ -215,14 +215,17 @@ class Producer(Generic[K_contra, V_contra]):
             TopicNotFoundError, RecordTooLargeError, BufferFullError, ClosedError.
         """
         reservations = self._reservations
-        # Reservations exist only while this loop runs; ``get_running_loop`` would be slower.
-        if get_ident() != reservations.thread or not self._loop_runs():
+        # If this task has made the last call, it is in the right loop; that check would be slower.
+        if get_ident() != reservations.thread or current_task(self._loop) is not reservations.task:
             self._check_loop()
+            if reservations.thread:
+                reservations.task, reservations.owner = current_task(), current_owner()
         data: Any = value
         key_data: Any = key
         if self._converts:
             if self.serializers.depend_on_topics:
                 await self._find_serializers(topic, (value,), (key,), None)
+                reservations.task, reservations.owner = None, current_owner()
             data, key_data = self.serializers.record(topic, value, key)
         if timestamp is None and reservations.thread:  # the common case: a record follows another
             if self._chooses and partition is None and key_data is not None:
@@ -232,15 +235,23 @@ class Producer(Generic[K_contra, V_contra]):
                 return delivery
         record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
         queue, batch, index = self._put_now(record) or await self._put_later(record, None)
+        batch.own(index, current_owner())
         delivery = deliver(batch, index)
         if on_delivery is not None:
             tell(batch, index, on_delivery, copy_context())
         self._sender.wake()
         if (index == 0 and queue.pending[0] is not batch) or self._sender.is_kept_waiting:
-            await asyncio.sleep(0)  # send what there is, and let others work, before accepting more
+            try:  # send what there is, and let others work, before accepting more
+                await asyncio.sleep(0)
+            except asyncio.CancelledError:
+                cancelled = ManyDelivery()
+                cancelled.add(batch, index, 1)
+                self._sender.withdraw(cancelled, is_cancelled=True)
+                raise
         elif timestamp is None and not (self._transactor or queue.attempts):
             count = self._partitions_now(topic)
             if count is not None and not self._lookups.hold(topic):
+                reservations.task, reservations.owner = current_task(), batch.owner
                 reservations.make(
                     batch, index, count, sticky=partition is None and key_data is None
                 )
@@ -327,17 +338,17 @@ class Producer(Generic[K_contra, V_contra]):
             headers=headers,
             timestamps=as_int(timestamps),
             timeout=timeout,
+            owner=None,
         )
-        if ends is None:
-            return await delivery
         try:
             async with time_limit_at(ends):
                 return await delivery
         except TimeoutError:
-            raise RequestTimeoutError(
-                f"{topic}: not all records were acknowledged in {span(timeout or 0)}; they may "
-                "still be written"
-            ) from None
+            may_be_written = self._sender.withdraw(delivery, is_cancelled=False)
+            raise timed_out(topic, timeout, delivery.count, may_be_written) from None
+        except asyncio.CancelledError:
+            self._sender.withdraw(delivery, is_cancelled=True)
+            raise
 
     async def send_many_soon(
         self,
@@ -358,6 +369,7 @@ class Producer(Generic[K_contra, V_contra]):
             headers=headers,
             timestamps=as_int(timestamps),
             timeout=None,
+            owner=current_owner(),
         )
 
     async def _put_many(
@@ -369,6 +381,7 @@ class Producer(Generic[K_contra, V_contra]):
         headers: Iterable[GivenHeaders] | None,
         timestamps: Iterable[int | datetime] | int | None,
         timeout: float | None,
+        owner: Owner | None,
     ) -> ManyDelivery:
         self._check_loop()
         values, keys = self._read_columns(topic, given_values, given_keys)
@@ -400,21 +413,28 @@ class Producer(Generic[K_contra, V_contra]):
                 groups = await self._appender.by_keys(records.keys, count)
             parts = [(target, chosen, delivery) for target, chosen in groups.items()]
             check_goes_on = partial(self._check_goes_on, transaction)
-            try:
-                await self._appender.put_parts(topic, count, records, parts, ends, check_goes_on)
-            except BufferFullError:
-                delivery.on_overdue()
-                raise
-            except asyncio.CancelledError:
-                delivery._on_cancelled()
-                raise
+            with self._withdrawing([delivery]):
+                await self._appender.put_parts(
+                    topic, count, records, parts, ends, check_goes_on, owner
+                )
         if self._sender.is_kept_waiting:
-            try:
+            with self._withdrawing([delivery]):
                 await asyncio.sleep(0)
-            except asyncio.CancelledError:
-                delivery._on_cancelled()
-                raise
         return delivery
+
+    @contextmanager
+    def _withdrawing(self, deliveries: Iterable[ManyDelivery]) -> Iterator[None]:
+        """If the block fails or is cancelled, withdraw the records that it has queued."""
+        try:
+            yield
+        except (PegelError, asyncio.CancelledError) as error:
+            is_cancelled = isinstance(error, asyncio.CancelledError)
+            outcomes = [self._sender.withdraw(one, is_cancelled=is_cancelled) for one in deliveries]
+            if any(outcomes) and isinstance(error, PegelError):
+                partly = with_outcome(error, True)
+                partly.add_note("the first records of the call may still be written")
+                raise partly from None
+            raise
 
     def _read_columns(
         self, topic: str, values: Iterable[V_contra | None], keys: Iterable[K_contra | None] | None
@@ -585,19 +605,18 @@ class Producer(Generic[K_contra, V_contra]):
         chunk.parts = [(chosen, delivery) for _, chosen, delivery in parts]
         check_goes_on = partial(self._check_goes_on, transaction)
         await self._appender.put_parts(
-            chunk.topic, count, chunk.columns, parts, deadline, check_goes_on
+            chunk.topic, count, chunk.columns, parts, deadline, check_goes_on, chunk.owner
         )
         chunk.tell()
 
     def _lose_chunk(self, chunk: RecordChunk, error: PegelError) -> None:
         """Fail the records of ``chunk`` that were not put into a batch."""
         chunk.error = error
-        told = 0
         for on_delivery in chunk.tell():
-            told += takes_errors(on_delivery)
             call_back(on_delivery, error, None)
-        chunk.loss = self._sender.losses.add(error, len(chunk) - chunk.put - told)
-        self._cluster.outbox.on_failure(error, is_noticed=not chunk.loss.records)
+        assert chunk.owner is not None
+        self._sender.stats.on_failed(len(chunk) - chunk.put, error)
+        chunk.loss = self._sender.losses.add(error, chunk.owner, chunk.untold)
         if self._transactor is not None:
             self._transactor.on_lost(error, in_doubt=False)
 
@@ -607,33 +626,33 @@ class Producer(Generic[K_contra, V_contra]):
         With acks=0, wait until the records have reached the brokers' hosts.
 
         Raises:
-            PegelError: the first failure that no other call or callback has received. If your wait
-                for a record has timed out or was cancelled, and the record has failed before this
-                call, that was logged instead.
+            PegelError: the first failure of this thread, task or job, or of one that has ended,
+                unless a call or callback has received it. If a ``send`` has timed out or was
+                cancelled, and its record has failed before this call, that was logged instead.
             RequestTimeoutError: not done within ``timeout`` seconds (by default, only the
                 ``delivery_timeout`` of each record limits the wait).
         """
         self._check_loop()
-        losses, timeout = self._sender.losses, as_timeout(timeout)
-        with losses.flushing():
-            try:
-                async with time_limit(timeout):
-                    await self._flush()
-            except TimeoutError:
-                raise RequestTimeoutError(
-                    f"not everything was acknowledged in {span(timeout or 0)}"
-                ) from None
-            losses.take()  # which the end of the block raises
+        await self._flush(owner_behind(Producer.flush.__code__), next_moment(), timeout)
 
-    async def _flush(self) -> None:
-        """Wait for the records; a program that stops waiting knows that they are late."""
-        waiting = [(batch, len(batch)) for batch in self._sender.unfinished()]
+    async def _flush(self, owner: Owner | None, since: int, timeout: float | None) -> None:
+        """Flush, and raise the failures of ``owner``; see ``Losses.take``."""
+        timeout = as_timeout(timeout)
+        waiting = [(batch, len(batch.values)) for batch in self._sender.unfinished()]
         try:
-            await self._sender.flush()
-        except asyncio.CancelledError:
-            for batch, count in waiting:
+            async with time_limit(timeout):
+                await self._sender.flush()
+        except (TimeoutError, asyncio.CancelledError) as error:
+            for batch, count in waiting:  # the program knows that these records are late
                 batch.on_overdue(0, count)
-            raise
+            if isinstance(error, asyncio.CancelledError):
+                raise
+            late = RequestTimeoutError(f"not everything was acknowledged in {span(timeout or 0)}")
+            raise with_outcome(late, True) from None
+        except PegelError as error:  # with acks=0, the connection broke
+            raise with_outcome(error, True) from None
+        if (failure := self._sender.losses.take(owner, since)) is not None:
+            raise failure
 
     async def close(self, timeout: float | None = None) -> None:
         """Wait until every record has been acknowledged or has failed, and stop.
@@ -648,7 +667,7 @@ class Producer(Generic[K_contra, V_contra]):
 
         Raises:
             TransactionAbortedError: an open transaction without a consumer had records.
-            PegelError: as ``flush``.
+            PegelError: the first failure that no call or callback has received, whoever sent it.
         """
         timeout = as_timeout(timeout)
         with closing("the producer", timeout):

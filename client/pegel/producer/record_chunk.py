@@ -8,20 +8,28 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any
 
+from pegel.cluster.outbox import Loss
+from pegel.cluster.owners import Owner
 from pegel.errors import PegelError
 from pegel.producer.appender import SerializedRecord
-from pegel.producer.batch import Delivery, ManyDelivery, OnDelivery, ProducerBatch, deliver
+from pegel.producer.batch import (
+    Delivery,
+    ManyDelivery,
+    OnDelivery,
+    ProducerBatch,
+    deliver,
+    takes_errors,
+)
 from pegel.producer.checks import check_timestamps, column_as_bytes, measure_headers, record_sizes
 from pegel.producer.columns import Columns
 from pegel.producer.headers import frozen
-from pegel.producer.losses import Loss
 from pegel.producer.sparse_columns import fit, put_at
 from pegel.protocol.mypyc_support import Forwarded
 from pegel.types import Headers, RecordMetadata
 
 
 class RecordChunk:
-    """Consecutive records for one topic, as columns, and the batches that they were put into.
+    """Consecutive records of one owner for one topic, as columns, and their places in batches.
 
     All columns but ``values`` and ``sizes`` are sparse until ``close``; see ``sparse_columns``.
 
@@ -35,8 +43,8 @@ class RecordChunk:
     """
 
     __slots__ = (
-        "_awaited",
         "_taken",
+        "_told",
         "callbacks",
         "ends",
         "error",
@@ -44,6 +52,7 @@ class RecordChunk:
         "is_taken",
         "keys",
         "loss",
+        "owner",
         "partition_count",
         "partitions",
         "parts",
@@ -54,7 +63,10 @@ class RecordChunk:
         "values",
     )
 
-    def __init__(self, topic: str, partition_count: int | None, timestamp: int) -> None:
+    def __init__(
+        self, topic: str, partition_count: int | None, timestamp: int, owner: Owner | None
+    ) -> None:
+        self.owner = owner
         self.topic, self.partition_count, self.timestamp = topic, partition_count, timestamp
         self.values: list[bytes | None] = []
         self.sizes: list[int] = []
@@ -70,8 +82,7 @@ class RecordChunk:
         self.error: PegelError | None = None
         self.loss: Loss | None = None
         self._taken = asyncio.Event()
-        # By index: a record counts once, however often the program waits for it.
-        self._awaited: dict[int, Delivery] = {}
+        self._told: set[int] = set()  # the indexes that ``loss`` does not count
 
     def __len__(self) -> int:
         return len(self.values)
@@ -180,7 +191,14 @@ class RecordChunk:
             delivery.tell([each[index] for index in chosen])
         if self.put == len(each):
             return ()
-        return [one for i, one in enumerate(each) if one is not None and self.place(i) is None]
+        left = {i: one for i, one in enumerate(each) if one is not None and self.place(i) is None}
+        self._told.update([index for index, one in left.items() if takes_errors(one)])
+        return list(left.values())
+
+    @property
+    def untold(self) -> int:
+        """How many records are neither in batches, nor have a callback that has got the error."""
+        return len(self.values) - self.put - len(self._told)
 
     def on_taken(self) -> None:
         self.is_taken = True
@@ -205,11 +223,11 @@ class RecordChunk:
     async def outcome(self, index: int) -> RecordMetadata:
         """Where the record was written. Raises PegelError: why it was not."""
         await Forwarded(self._taken.wait())
-        delivery = self._awaited.get(index) or self.delivery(index)
+        delivery = self.delivery(index)
         if delivery is not None:
-            self._awaited[index] = delivery
             return await delivery
         assert self.error is not None
-        if self.loss is not None:
-            self.loss.on_awaited(1)
+        if self.loss is not None and index not in self._told:
+            self._told.add(index)
+            self.loss.records -= 1
         raise self.error.with_traceback(None)

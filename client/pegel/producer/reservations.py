@@ -10,6 +10,7 @@ import threading
 from contextvars import copy_context
 from typing import Any
 
+from pegel.cluster.owners import Owner
 from pegel.producer.accumulator import BufferMemory
 from pegel.producer.batch import RECORD_OVERHEAD, Delivery, ProducerBatch, tell
 from pegel.producer.checks import as_fields
@@ -65,15 +66,27 @@ class Reservations:
 
     Attributes:
         thread: the one whose event loop the reservations belong to; 0 if there are none.
+        task, owner: the latest task that has called ``put``, and the owner of its records.
 
     Args:
         keys: chooses the partitions of keys; ``None`` if that is left to the caller.
     """
 
-    __slots__ = ("_batch_bytes", "_keys", "_memory", "_reserved", "_topics", "thread")
+    __slots__ = (
+        "_batch_bytes",
+        "_keys",
+        "_memory",
+        "_reserved",
+        "_topics",
+        "owner",
+        "task",
+        "thread",
+    )
 
     def __init__(self, memory: BufferMemory, batch_bytes: int, keys: KeyPartitioner | None) -> None:
         self.thread = self._reserved = 0
+        self.task: object = None
+        self.owner: Owner | None = None
         self._keys = keys
         self._topics: dict[str, _Topic] = {}
         self._memory, self._batch_bytes = memory, batch_bytes
@@ -104,7 +117,9 @@ class Reservations:
         index = len(batch.values)
         # As ``deliver``, whose call would take longer than everything else here.
         delivery = Delivery()
-        delivery._batch, delivery._index, delivery._awaited = batch, index, False
+        delivery._batch, delivery._index = batch, index
+        if batch.owner is not self.owner:
+            batch.own(index, self.owner)
         if key is not None:
             put_at(batch.keys, index, key, None)
         if headers:
@@ -148,6 +163,7 @@ class Reservations:
     def end_all(self) -> None:
         """End all reservations: before sending, and when leaders, topics or the producer change."""
         self.thread = self._reserved = 0
+        self.task = self.owner = None
         if self._topics:
             left = [
                 reservation.batch.settle(reservation.room)

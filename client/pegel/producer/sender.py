@@ -16,6 +16,8 @@ from typing import Any, Protocol
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.connection import Connection
 from pegel.cluster.network.pool import PRODUCE, PRODUCE_WITHOUT_ACKS, Endpoint
+from pegel.cluster.outbox import Losses
+from pegel.cluster.owners import current_owner
 from pegel.config import ProducerOptions
 from pegel.errors import (
     AuthenticationError,
@@ -24,12 +26,12 @@ from pegel.errors import (
     RequestTimeoutError,
     broker_error,
     to_error_code,
+    with_outcome,
 )
 from pegel.metrics import clients
 from pegel.producer.accumulator import BufferMemory, PartitionQueue
-from pegel.producer.batch import BatchResult, ProducerBatch
+from pegel.producer.batch import BatchResult, ManyDelivery, ProducerBatch, withdrawal
 from pegel.producer.idempotence import NO_SEQUENCE, ProducerIdentity
-from pegel.producer.losses import Losses
 from pegel.producer.partitioner import key_partitioner
 from pegel.producer.plan import ENCODING_BUDGET, SendLimits, plan_request, plan_sending
 from pegel.producer.producer_id import ProducerIds
@@ -120,7 +122,7 @@ class Sender:
         self.keys = key_partitioner(options.partitioner)
         built_in = None if callable(options.partitioner) else self.keys
         self.reservations = Reservations(self.memory, self._batch_bytes, built_in)
-        self._stats = clients.watch_producer()
+        self.stats = clients.watch_producer()
         self.queues: dict[tuple[str, int], PartitionQueue] = {}
         # Queues with something pending or in flight; a dict keeps them in order of arrival.
         self._active: dict[PartitionQueue, None] = {}
@@ -137,7 +139,7 @@ class Sender:
         self._watch: asyncio.TimerHandle | None = None
         self._flushing = 0
         self._closed = False
-        self.losses = Losses()
+        self.losses = Losses(cluster.outbox if gate is None else None)
         self.acknowledged = 0  # records
         # How many records are on their way here from another thread.
         self.arriving: Callable[[], int] = lambda: 0
@@ -175,6 +177,33 @@ class Sender:
         self.reservations.end_all()
         self.wake()
         await self.memory.acquire(size, timeout)
+
+    def withdraw(self, delivery: ManyDelivery, *, is_cancelled: bool) -> bool:
+        """Take back what no broker has got of a send that has timed out, or was cancelled.
+
+        Returns whether any of its records may be written.
+        """
+        self.reservations.end_all()
+        for batch, first, count in delivery._places():
+            queue = self.queues[batch.topic, batch.partition]
+            # A batch that brokers have only refused leaves a gap in the sequence numbers, as one
+            # that expires does. A transaction would not survive that.
+            is_refused = not batch.unrefused and self._gate is None and batch in queue.pending
+            if batch.done or (batch.is_sealed and not (is_refused and count == len(batch))):
+                batch.on_late(first, count, current_owner(), not is_cancelled)
+                continue
+            self.stats.on_failed(count, RequestTimeoutError("withdrawn"))
+            if count < len(batch):
+                self.memory.release(batch.withdraw(first, count))
+            else:
+                queue.drop(batch)
+                self.memory.release(batch.size)
+                batch.fail(withdrawal(batch))
+                self.wake()
+        return any(
+            not batch.withdrawn >> first & 1 and (batch.unrefused > 0 or not batch.done)
+            for batch, first, _ in delivery._places()
+        )
 
     def wake(self) -> None:
         """Process the queues in the next iteration of the loop, once for any number of calls."""
@@ -293,7 +322,7 @@ class Sender:
         for queue in self._active:
             for batch in (*queue.in_flight, *queue.pending):
                 self._fail(batch, error)
-        clients.retire(self._stats)
+        clients.retire(self.stats)
         for broker in self._brokers.values():
             if broker.connecting is not None:
                 broker.connecting.cancel()
@@ -640,7 +669,7 @@ class Sender:
         if not batch.done:
             age = self._now() - batch.created
             self.acknowledged += len(batch)
-            self._stats.on_acknowledged(len(batch), batch.size, age)
+            self.stats.on_acknowledged(len(batch), batch.size, age)
             # Wake the calls that wait for memory first, or the next records of this batch's callers
             # would overtake them.
             self.memory.release(batch.size)
@@ -653,11 +682,9 @@ class Sender:
             if self._gate is not None:
                 in_doubt = batch.sequence != NO_SEQUENCE and not refused
                 self._gate.on_lost(error, in_doubt=in_doubt)
-            self._stats.on_failed(len(batch), error)
+            self.stats.on_failed(len(batch), error)
             self.memory.release(batch.size)  # first, as in ``_succeed``
-            batch.fail(error, self.losses)
-            if len(batch) > batch.alone and (batch.is_counted_on or batch.loss is not None):
-                self._cluster.outbox.on_failure(error, is_noticed=batch.loss is None)
+            batch.fail(with_outcome(error, batch.unrefused > 0), self.losses)
 
     def _fail_everything(self, error: PegelError) -> None:
         for queue in self._active:

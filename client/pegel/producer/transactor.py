@@ -361,7 +361,7 @@ class Transactor:
         self._release()
 
     def _release(self, *, committed: bool = False) -> None:
-        self.sender.losses.take()  # the caller gets one error for the whole transaction
+        self.sender.losses.clear()  # the caller gets one error for the whole transaction
         self._end_watch()
         self._began_at = 0.0
         reads, self._reads = self._reads, None

@@ -39,7 +39,7 @@ def describe_error(error: BaseException) -> str:
 
 
 def describe_failed_send(error: Exception) -> str:
-    return f"a record that this client sent during the job has failed: {describe_error(error)}"
+    return f"a record that was sent for the job has failed: {describe_error(error)}"
 
 
 def letter_headers(job: Job, group: str, error: str, attempts: int) -> Headers:

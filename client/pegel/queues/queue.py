@@ -13,7 +13,9 @@ from functools import partial
 from types import TracebackType
 
 from pegel.cluster.ending import AFTER_ANY_EXCEPTION, closing, leave_block
+from pegel.cluster.outbox import Results
 from pegel.cluster.overlapping_closes import OverlappingCloses
+from pegel.cluster.owners import current_owner
 from pegel.errors import ClosedError, ConcurrentReadError, PegelError
 from pegel.queues.dead_letters import describe_error, describe_failed_send
 from pegel.queues.iterators import BY_HAND, AsyncJobIterator
@@ -51,7 +53,7 @@ class Queue:
         self._current: AcquiredJob | None = None  # being worked on
         self._loop = BY_HAND  # the loop that has the current job
         self._event_loop: asyncio.AbstractEventLoop | None = None  # None: it was never used
-        self._failed_sends = 0  # when the current job began
+        self._results: Results | None = None  # of the latest job
         self._is_reading = False
         self._stopped = False
         self._closes = OverlappingCloses("the queue", has_writes=False, has_callbacks=False)
@@ -96,13 +98,26 @@ class Queue:
         self._event_loop = asyncio.get_running_loop()
         self._is_reading = True
         try:
+            if self._results is not None:
+                self._results.on_read(current_owner())
             await self._finish(came_back=self._loop in (loop, BY_HAND))
+            await self._settle_earlier_sends()
             self._loop = loop
             self._current = await self._begin_next()
-            self._failed_sends = self._supply.failed_sends
+            self._results = self._supply.results_of(current_owner())
             return self._current.job
         finally:
             self._is_reading = False
+
+    async def _settle_earlier_sends(self) -> None:
+        """Wait for the loop's sends, so that the next job does not fail for one of them."""
+        if self._stopped:
+            return
+        if self._results is None:  # a failure stays for the program's ``flush`` or ``close``
+            await self._supply.results_of(current_owner()).settle()
+        elif (error := await self._supply.wait_for_output(self._results)) is not None:
+            _log.warning("%s", describe_failed_send(error))  # that job was not accepted anyway
+        self._results = None
 
     async def _begin_next(self) -> AcquiredJob:
         supply = self._supply
@@ -125,10 +140,9 @@ class Queue:
         """Return why the job may not be done, or "" if it is done."""
         if not (came_back or held.job.is_accepted):
             return _UNFINISHED
+        assert self._results is not None
         try:
-            waiting = self._supply.wait_for_output(
-                self._failed_sends, is_closing=self._closes.has_begun
-            )
+            waiting = self._supply.wait_for_output(self._results, is_closing=self._closes.has_begun)
             failure = await waiting
         except asyncio.CancelledError:
             self._current = held  # the next call decides

@@ -11,12 +11,13 @@ import math
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from functools import partial
 
 from pegel.cluster.cancelled_tasks import on_cancelled
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import ClosingWait, current_ending, ending_as, within_deadline
 from pegel.cluster.list_offsets import find_stable_ends
+from pegel.cluster.outbox import Results
+from pegel.cluster.owners import Owner
 from pegel.cluster.patience import Ending
 from pegel.consumer.fetching.open_transactions import REPORT_AFTER, OpenTransactions
 from pegel.errors import ClosedError, PegelError, RequestTimeoutError, in_words
@@ -112,26 +113,24 @@ class JobSupply:
                     await keeper.catch_up()
         return not held.is_lost
 
-    @property
-    def failed_sends(self) -> int:
-        """Read this before a job begins, and pass it to ``wait_for_output`` afterwards."""
-        return self._cluster.outbox.failures
+    def results_of(self, worker: Owner) -> Results:
+        """Call this before a job begins, and pass the result to ``wait_for_output`` afterwards."""
+        results = Results(self._cluster.outbox)
+        results.on_read(worker)
+        return results
 
     async def wait_for_output(
-        self, failed_sends: int, *, is_closing: bool = False
-    ) -> Exception | None:
-        """Wait for what a job may have sent with this client; return a failure that nobody saw."""
+        self, results: Results, *, is_closing: bool = False
+    ) -> PegelError | None:
+        """Wait for what a job has sent with this client; return a failure that it has not seen."""
         outbox = self._cluster.outbox
-        if not outbox.is_idle:
-            settle = partial(outbox.settle, with_awaited=False)
-            with outbox.hurried():
-                if not is_closing:
-                    await settle()
-                elif not await self._closing_wait(lambda: outbox.delivered, is_stopped=True).until(
-                    settle
-                ):
-                    return RequestTimeoutError("it was not acknowledged when the queue was closed")
-        return outbox.unnoticed_since(failed_sends)
+        if not is_closing or outbox.is_idle:
+            await results.settle()
+        elif not await self._closing_wait(lambda: outbox.delivered, is_stopped=True).until(
+            results.settle
+        ):
+            return RequestTimeoutError("it was not acknowledged when the queue was closed")
+        return results.take(is_raised=False)
 
     def resume(self, held: AcquiredJob) -> None:
         """Like ``begin``, for a new delivery of a job that is running already."""

@@ -20,6 +20,8 @@ from typing import Any, Protocol
 
 from pegel.cluster.cancel_scopes import cancelled_once
 from pegel.cluster.ending import cause_of, current_ending, ending_as
+from pegel.cluster.outbox import Results
+from pegel.cluster.owners import Owner, sending_for
 from pegel.cluster.patience import Ending
 from pegel.errors import ClosedError, PegelError, TopicNotFoundError
 from pegel.queues.calls.caller import Caller, Failure
@@ -30,7 +32,7 @@ from pegel.queues.ledger import Ledger, Stage, Step, Work
 from pegel.queues.lock_keeper import AcquiredJob
 from pegel.queues.supply import JobSupply
 from pegel.queues.work_options import WorkOptions
-from pegel.runtime.processes.caller import running_callback
+from pegel.runtime.processes.caller import running_callback, setting
 from pegel.runtime.processes.sigterm import SIGTERM
 from pegel.runtime.scheduling.timeouts import BroadcastEvent, end_tasks
 from pegel.text.plurals import counted, span
@@ -294,10 +296,12 @@ class Worker:
             return
         # The handler gets a copy: it may change the job, and may run on after its timeout.
         job = replace(work.held.job, deliveries=work.held.job.deliveries + work.failures)
-        failed_sends = self._supply.failed_sends
-        failure = await self._caller.attempt(job) or await self._check_output(failed_sends)
+        owner = Owner()
+        results = self._supply.results_of(owner)
+        with setting(sending_for, owner):
+            failure = await self._checked(self._caller.attempt(job), owner, results)
         if failure is not None and failure.overdue is not None:
-            self._watch_overdue(work, failure.overdue, failed_sends)
+            self._watch_overdue(work, failure.overdue, owner, results)
         if self._is_aborted:  # the function may have caught its cancellation, and returned
             return
         if failure is None:
@@ -305,9 +309,19 @@ class Worker:
         else:
             self._on_failure(work, failure)
 
-    async def _check_output(self, failed_sends: int) -> Failure | None:
-        error = await self._supply.wait_for_output(failed_sends)
-        return None if error is None else Failure(describe_failed_send(error), error)
+    async def _checked(
+        self, call: Awaitable[Failure | None], owner: Owner, results: Results
+    ) -> Failure | None:
+        """Wait for a call of the handler, and if it has succeeded, for the job's sends."""
+        failure = None
+        try:
+            if (failure := await call) is not None:
+                return failure
+            error = await self._supply.wait_for_output(results)
+            return None if error is None else Failure(describe_failed_send(error), error)
+        finally:
+            owner.is_running_job = failure is not None and failure.overdue is not None
+            del failure  # its traceback must not refer to itself through this frame
 
     async def _begin(self, work: _Work) -> bool:
         """Tell the brokers that the job runs; False if it is lost, and has not come again."""
@@ -365,12 +379,10 @@ class Worker:
     # -- calls that run on after their timeouts
 
     def _watch_overdue(
-        self, work: _Work, overdue: asyncio.Task[Failure | None], failed_sends: int
+        self, work: _Work, overdue: asyncio.Task[Failure | None], owner: Owner, results: Results
     ) -> None:
-        async def with_output() -> Failure | None:
-            return await overdue or await self._check_output(failed_sends)
-
-        call = asyncio.create_task(with_output(), name="wait for an overdue job")
+        checked = self._checked(overdue, owner, results)
+        call = asyncio.create_task(checked, name="wait for an overdue job")
         call.add_done_callback(lambda _: overdue.cancel())  # even if ``call`` has not begun
         self._ledger.on_overdue(work)
         self._overdue.add(call)

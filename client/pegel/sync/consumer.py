@@ -177,6 +177,8 @@ class Consumer(Generic[K, V]):
             ConcurrentReadError: another thread or task is in a loop over this consumer.
             CorruptResponseError: a batch is damaged or malformed; the message says what to do.
             BrokerError: the partition cannot be read. ClosedError: the consumer is closed.
+            PegelError: a record that this reader has sent without waiting has failed. Automatic
+                commits resume if you read on.
         """
         return self._portal.call(self._inner.next_batch(timeout))
 
@@ -205,6 +207,7 @@ class Consumer(Generic[K, V]):
         Without ``offsets``, everything returned so far counts as processed, including the current
         batch or record; if the loop then ends, a new loop does not get that batch or record again.
         In a rebalance callback, a batch or record that the reader has not finished is left out.
+        The commit first waits for the records that the reader has sent, and raises their failure.
 
         Offsets of partitions that the group has revoked are left out with a warning, because their
         new owner may have committed higher ones. If such a partition has come back, that applies to

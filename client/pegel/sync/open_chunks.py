@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Final
 
+from pegel.cluster.owners import sending_for, this_thread
 from pegel.producer.checks import as_fields
 from pegel.producer.record_chunk import RecordChunk
 from pegel.producer.reservations import plain_size
@@ -13,6 +14,8 @@ from pegel.protocol.record_batch.fields import IS_COMPILED
 from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller
 from pegel.sync.reentry import held_check
+
+_sending_for: Final[Any] = sending_for.get
 
 
 class OpenChunks:
@@ -32,9 +35,11 @@ class OpenChunks:
         self._acquire, self._release = self.lock.acquire, self.lock.release
 
     def find(self, topic: Any) -> RecordChunk | None:
-        """The topic's chunk, if it may still grow."""
+        """The topic's chunk, if it is the caller's and may still grow."""
         found = self.chunks.get(topic)
-        return found if found is not None and self._now() < found.ends else None
+        if found is None or found.owner is not (_sending_for() or this_thread.owner):
+            return None
+        return found if self._now() < found.ends else None
 
     def put(
         self, topic: Any, value: Any, key: Any, partition: Any, headers: Any, on_delivery: Any

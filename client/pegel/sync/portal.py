@@ -22,8 +22,9 @@ from pegel.arguments.checks import as_timeout
 from pegel.client import AsyncClient
 from pegel.cluster.ending import callers_ending, current_ending
 from pegel.cluster.network.pool import forked
+from pegel.cluster.owners import sending_for, thread_owner
 from pegel.consumer.group.hooks import Hook
-from pegel.errors import ClosedError, RequestTimeoutError
+from pegel.errors import ClosedError, RequestTimeoutError, with_outcome
 from pegel.producer import exit_code, unclosed
 from pegel.runtime.processes.caller import calling_thread, running_callback
 from pegel.runtime.scheduling.timeouts import refuse, time_limit
@@ -36,7 +37,6 @@ T = TypeVar("T")
 
 # Seconds after which a call that waits checks whether the client's thread is still there.
 _LOOK_AGAIN = 1.0
-_CLOSED_MEANWHILE = "the client was closed meanwhile"
 
 _Inbox = SimpleQueue[Callable[[], None] | None]
 # The inbox of the thread that waits for the current task.
@@ -45,6 +45,12 @@ _callers_inbox: ContextVar[_Inbox | None] = ContextVar("callers_inbox", default=
 
 class ClientClosedError(ClosedError):
     """The call found the client closed. Records that closing gives up have the base class."""
+
+
+def _closed_meanwhile() -> ClientClosedError:
+    error = ClientClosedError("the client was closed meanwhile")
+    error.may_be_written = True  # if the call was a send
+    return error
 
 
 class _HookExitError(BaseException):
@@ -150,6 +156,7 @@ class Portal(Caller):
             raise
         context = copy_context()
         context.run(calling_thread.set, threading.current_thread())
+        context.run(sending_for.set, thread_owner())
         context.run(callers_ending.set, current_ending())
         if not self._runner.has_thread and threading.current_thread() is threading.main_thread():
             try:
@@ -173,7 +180,7 @@ class Portal(Caller):
             assert call.task is not None
             return call.task.result()
         except asyncio.CancelledError:
-            raise ClientClosedError(_CLOSED_MEANWHILE) from None
+            raise _closed_meanwhile() from None
         except _HookExitError as error:
             raise error.cause from None
         finally:
@@ -213,11 +220,7 @@ class Portal(Caller):
             except Empty:
                 pass
             if not is_served:
-                raise (
-                    forked(self._runner.process)
-                    if self.foreign
-                    else ClientClosedError(_CLOSED_MEANWHILE)
-                )
+                raise (forked(self._runner.process) if self.foreign else _closed_meanwhile())
             is_served = self._runner.is_serving and not self.foreign
 
     def take(
@@ -360,7 +363,8 @@ async def outcome_within(outcome: Callable[[], Awaitable[T]], timeout: float | N
         async with time_limit(timeout):
             return await outcome()
     except TimeoutError:
-        raise RequestTimeoutError(f"no acknowledgement in {span(timeout or 0)}") from None
+        late = RequestTimeoutError(f"no acknowledgement in {span(timeout or 0)}")
+        raise with_outcome(late, True) from None
 
 
 class Pending(ABC, Generic[T]):
@@ -379,8 +383,8 @@ class Pending(ABC, Generic[T]):
         """Wait until the record is acknowledged.
 
         Raises:
-            RequestTimeoutError: the record was not acknowledged within ``timeout`` seconds; it may
-                still be written.
+            RequestTimeoutError: the record was not acknowledged within ``timeout`` seconds. Only
+                this wait has ended, so the record may still be written.
             PegelError: the record could not be delivered.
         """
         return self._portal.call(outcome_within(self._outcome, timeout))

@@ -10,9 +10,7 @@ from types import TracebackType
 from typing import Any, Generic
 
 from pegel.arguments.checks import created_by
-from pegel.producer.batch import (
-    OnDelivery,
-)
+from pegel.producer.batch import OnDelivery
 from pegel.producer.producer import Producer as AsyncProducer
 from pegel.sync.consumer import Consumer
 from pegel.sync.iterables import collected
@@ -63,12 +61,12 @@ class Producer(Generic[K_contra, V_contra]):
                 values and headers is written as UTF-8.
             partition: by default, chosen by the key's hash, or evenly if there is no key.
             timestamp: an aware datetime, or milliseconds since the epoch; by default, now.
-            timeout: seconds to wait; by default, the producer's ``delivery_timeout``. The record
-                may still be written after a time-out.
+            timeout: seconds to wait; by default, the producer's ``delivery_timeout``. After a
+                timeout or a cancellation, a record that has not left this process is withdrawn.
 
         Raises:
             TopicNotFoundError, RecordTooLargeError, DeliveryTimeoutError, BufferFullError,
-                BrokerError: the record was not acknowledged.
+                BrokerError: the record was not acknowledged; see the error's ``may_be_written``.
             TypeError, ValueError: a value that no record can contain.
         """
         return self._portal.call_within(
@@ -97,9 +95,10 @@ class Producer(Generic[K_contra, V_contra]):
     ) -> Pending[RecordMetadata]:
         """Queue one record without waiting for its acknowledgement; the result reports the outcome.
 
-        Waits only for the metadata of a new topic and for space in the buffer. Failures that nobody
-        waits for are raised by ``flush`` and ``close``. Records sent in quick succession may share
-        one ``timestamp``, that of the first.
+        Waits only for the metadata of a new topic and for space in the buffer. A failure that you
+        do not wait for goes to this thread, task or job: its ``flush``, or its next read from a
+        consumer, raises the error. Records sent in quick succession may share one ``timestamp``,
+        that of the first.
 
         Args:
             on_delivery: called with the error, or with ``None`` and the ``RecordMetadata``, in the
@@ -188,14 +187,13 @@ class Producer(Generic[K_contra, V_contra]):
         With acks=0, wait until the records have reached the brokers' hosts.
 
         Raises:
-            PegelError: the first failure that no other call or callback has received. If your wait
-                for a record has timed out or was cancelled, and the record has failed before this
-                call, that was logged instead.
+            PegelError: the first failure of this thread, task or job, or of one that has ended,
+                unless a call or callback has received it. If a ``send`` has timed out or was
+                cancelled, and its record has failed before this call, that was logged instead.
             RequestTimeoutError: not done within ``timeout`` seconds (by default, only the
                 ``delivery_timeout`` of each record limits the wait).
         """
-        with self._inner._sender.losses.flushing():  # also while the buffer is full
-            self._portal.call_within(timeout, self._inner.flush)
+        self._portal.flush(timeout)
 
     def close(self, timeout: float | None = None) -> None:
         """Wait until every record has been acknowledged or has failed, and stop.
@@ -210,7 +208,7 @@ class Producer(Generic[K_contra, V_contra]):
 
         Raises:
             TransactionAbortedError: an open transaction without a consumer had records.
-            PegelError: as ``flush``.
+            PegelError: the first failure that no call or callback has received, whoever sent it.
         """
         self._portal.portal.call_closing(self._inner.close(timeout))
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import sys
 import threading
 import weakref
 from collections import deque
@@ -19,6 +20,7 @@ from typing import Any, TypeVar, cast
 
 from pegel.arguments.checks import as_timeout
 from pegel.cluster.cancelled_tasks import on_cancelled
+from pegel.cluster.owners import is_executor, next_moment, sending_for, thread_owner
 from pegel.errors import BufferFullError, ClosedError, PegelError, RequestTimeoutError
 from pegel.producer.appender import SerializedRecord
 from pegel.producer.batch import OnDelivery
@@ -28,6 +30,7 @@ from pegel.producer.interceptors import given_record
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
 from pegel.runtime.clock import RealClock
+from pegel.runtime.processes.caller import setting
 from pegel.sync.open_chunks import OpenChunks
 from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller, Pending, Portal
@@ -133,6 +136,17 @@ class SendBuffer(Caller):
         """As ``call``, in ``timeout`` seconds altogether: ``work`` gets what is left of them."""
         return self._portal.call(work(self.settle(timeout)))
 
+    def flush(self, timeout: float | None) -> None:
+        """As ``Producer.flush``. An executor that runs nothing else acts for an unknown caller."""
+        owner = sending_for.get() if is_executor(sys._getframe(2)) else thread_owner()
+        flush = partial(self._producer._flush, owner, next_moment())
+        try:
+            left = self.settle(timeout)
+        except RequestTimeoutError as error:
+            error.may_be_written = True
+            raise
+        self._portal.call(flush(left))
+
     @property
     def portal(self) -> Portal:
         """For calls that need no order: a record's outcome does not depend on later ones."""
@@ -227,7 +241,7 @@ class SendBuffer(Caller):
             if not self._portal.is_here:
                 count = self.call(self._producer._look_up(topic, record.partition))
                 self._choose(record)
-        chunk = RecordChunk(topic, count, self._clock.wall_ms())
+        chunk = RecordChunk(topic, count, self._clock.wall_ms(), thread_owner())
         chunk.add_record(record, on_delivery)
         self._begin(chunk, record.size)
         return pending_record(self._portal, chunk, 0)
@@ -304,18 +318,22 @@ class SendBuffer(Caller):
                     if self._open.chunks.get(chunk.topic) is chunk:
                         del self._open.chunks[chunk.topic]
                 chunk.close()
-                try:
-                    await self._producer._put_chunk(chunk)
-                except PegelError as error:
-                    self._producer._lose_chunk(chunk, error)
-                except Exception as error:  # the chunks behind it must be taken all the same
-                    lost = PegelError(f"the record could not be put into a batch: {error!r}")
-                    lost.__cause__ = error
-                    self._producer._lose_chunk(chunk, lost)
+                with setting(sending_for, chunk.owner):  # for the records' callbacks
+                    await self._put(chunk)
                 self._on_taken(chunk)
         except asyncio.CancelledError:
             self._lose_chunks()
             raise
+
+    async def _put(self, chunk: RecordChunk) -> None:
+        try:
+            await self._producer._put_chunk(chunk)
+        except PegelError as error:
+            self._producer._lose_chunk(chunk, error)
+        except Exception as error:  # the chunks behind it must be taken all the same
+            lost = PegelError(f"the record could not be put into a batch: {error!r}")
+            lost.__cause__ = error
+            self._producer._lose_chunk(chunk, lost)
 
     def _lose_chunks(self) -> None:
         with self._lock:

@@ -43,15 +43,14 @@ async def test_a_record_whose_result_has_failed_is_not_committed(site, closed_fi
 
 @pytest.mark.parametrize("goes_on", [False, True])
 @simulated
-async def test_commits_resume_if_the_program_reads_on_after_the_error(site, caplog, goes_on):
+async def test_commits_resume_if_the_program_reads_on_after_the_error(site, goes_on):
     await _prepare(site)
     async with site.client.producer() as producer, site.member() as consumer:
         await consumer.next_batch()
         await producer.send_soon("receipts", TOO_LARGE)
-        await read(consumer)
-        assert "commits nothing until the producer's flush()" in caplog.text
         with pytest.raises(pegel.RecordTooLargeError):
-            await producer.flush()
+            await read(consumer)
+        await producer.flush()
         if goes_on:
             await read(consumer)
     assert await site.offsets() == ({0: 1} if goes_on else {})
@@ -117,8 +116,7 @@ async def test_a_job_whose_result_has_failed_comes_again(site):
             if len(deliveries) == 2:
                 queue.stop()
     assert deliveries == [1, 2]
-    with pytest.raises(pegel.RecordTooLargeError):
-        await producer.close()
+    await producer.close()  # the job has got the failure
 
 
 @simulated
@@ -132,5 +130,4 @@ async def test_an_attempt_whose_result_has_failed_is_repeated(site):
             stop.set()
 
     await site.client.work("orders", handle, group="workers", stop=stop)
-    with pytest.raises(pegel.RecordTooLargeError):
-        await producer.close()
+    await producer.close()  # the job has got the failure

@@ -46,7 +46,9 @@ async def _cancel_wait(wait):
 
 @pytest.mark.parametrize("wait", WAITS)
 async def test_a_record_whose_wait_was_cancelled_is_raised_once(wait):
-    async with connected() as (cluster, client), await _refusing(cluster, client) as producer:
+    async with connected() as (cluster, client), client.producer() as producer:
+        await producer.send("t", b"first")
+        cluster.script(ApiKey.PRODUCE, Fault.SILENCE, ErrorCode.INVALID_RECORD)
         await _cancel_wait(WAITS[wait](producer))
         with pytest.raises(pegel.PegelError, match="that nobody awaited"):
             await producer.flush()
@@ -63,22 +65,17 @@ async def test_a_failure_that_another_task_receives_is_not_raised(wait):
             await waiting
 
 
-@pytest.mark.parametrize("flushes", [False, True])
-async def test_a_record_that_is_awaited_again_leaves_the_others_to_be_reported(flushes, caplog):
+async def test_a_record_that_is_awaited_again_leaves_the_others_to_be_reported():
     async with connected() as (cluster, client), await _refusing(cluster, client) as producer:
         deliveries = [await producer.send_soon("t", b"refused") for _ in range(3)]
         for delivery in deliveries:
             await _cancel_wait(_await(delivery))
         again = asyncio.create_task(_await(deliveries[1]))
         await asyncio.sleep(0)
-        if flushes:
-            with pytest.raises(pegel.PegelError, match="2 records that nobody awaited"):
-                await producer.flush()
-        else:
-            await producer._sender.flush()  # as when the linger time ends
+        with pytest.raises(pegel.PegelError, match="2 records that nobody awaited"):
+            await producer.flush()
         with pytest.raises(pegel.PegelError):
             await again
-    assert ("2 records not acknowledged after" in caplog.text) != flushes
 
 
 async def test_a_failure_that_a_callback_receives_is_not_raised():
@@ -122,7 +119,7 @@ async def test_a_failure_that_neither_a_cancelled_wait_nor_a_flush_raises_is_log
 async def test_a_flush_that_is_cancelled_leaves_the_failure_to_the_next():
     async with connected() as (cluster, client), await _refusing(cluster, client) as producer:
         await producer.send_soon("t", b"refused", on_delivery=lambda *_: flushing.cancel())
-        await _cancel_wait(producer.send("t", b"refused"))
+        await producer.send_soon("t", b"refused")
         flushing = asyncio.create_task(producer.flush())
         await asyncio.wait([flushing])
         assert flushing.cancelled()
@@ -174,6 +171,6 @@ def test_a_record_that_fails_while_a_thread_waits_for_room_in_the_buffer_is_rais
         producer.send_soon("t", bytes(900))
         with ThreadPoolExecutor(1) as other_thread:
             flushing = other_thread.submit(producer.flush)
-            wait_until(lambda: producer._inner._sender.losses.is_flushing)
+            wait_until(flushing.running)
             may_refuse.set()
             assert "1 record that nobody awaited" in flushing.exception(60).__notes__[-1]

@@ -183,8 +183,7 @@ async def test_a_call_behind_one_that_waits_for_the_buffer_says_that_the_buffer_
             await asyncio.sleep(0)
         with pytest.raises(BufferFullError, match="raise buffer_bytes"):
             await producer.send("t", b"", timeout=0.01)
-        with pytest.raises(ClosedError):
-            await producer.close(timeout=0)
+        await producer.close(timeout=0)  # the failure goes to the call that is still waiting
         with pytest.raises(ClosedError):
             await first
 

@@ -24,6 +24,7 @@ from pegel import (
     SendResult,
     TopicNotFoundError,
 )
+from pegel.cluster.owners import thread_owner
 from pegel.producer.producer import Producer as AsyncProducer
 from pegel.producer.record_chunk import RecordChunk
 from pegel.protocol.api_keys import ApiKey
@@ -212,7 +213,7 @@ def test_an_interrupt_at_any_point_leaves_a_producer_that_works() -> None:
 
 @pytest.mark.parametrize("is_quick", [True, False])
 def test_what_an_interrupted_call_leaves_in_a_chunk_is_ignored(is_quick: bool) -> None:
-    chunk = RecordChunk("t", 2, 7)
+    chunk = RecordChunk("t", 2, 7, thread_owner())
     chunks = OpenChunks(Portal.__new__(Portal), lambda: 0.0, 1000)
     chunks.chunks["t"], chunk.ends = chunk, 1.0
     for value, key in ((b"0", b"0"), (b"1", None), (b"2", b"2")):

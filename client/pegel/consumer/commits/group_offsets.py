@@ -23,6 +23,7 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.ending import ClosingWait, current_ending
 from pegel.cluster.list_offsets import EARLIEST, LATEST
+from pegel.cluster.outbox import Results
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.commits.commit_hold import CommitHold
@@ -72,6 +73,7 @@ class GroupOffsets:
         subscription: Subscription,
         progress: Progress,
         fetcher: Fetcher,
+        results: Results,
         ends: Ends | None,
         transaction_wait: Callable[[], float],
     ) -> None:
@@ -81,7 +83,7 @@ class GroupOffsets:
         self._log = LimitedLog(_log, cluster.clock)
         is_automatic = options.commit == "batch"
         self._auto = AutoCommit(self._start_commit, fetcher.fail) if is_automatic else None
-        self.gate = OutputGate(cluster, coordinator.name, self._commit_soon)
+        self.gate = OutputGate(cluster, results, coordinator.name, self._commit_soon)
         self._hold = CommitHold(
             transaction_wait, self.gate.add, lambda: has_failed(progress.caller)
         )

@@ -1,8 +1,8 @@
 """Keeps a consumer's automatic commits behind the output that its client had accepted before.
 
-Nothing shows which records a failed send belonged to. So after a failure, nothing is committed
-until the program has received the error and has gone on reading. If the error ends the program,
-the records are read again.
+Nothing shows which records a failed send belonged to. So after a failure among the consumer's
+``Results``, nothing is committed until the program has received the error and has gone on reading.
+If the error ends the program, the records are read again.
 """
 
 from __future__ import annotations
@@ -12,13 +12,14 @@ import logging
 from collections.abc import Callable, Iterable
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.outbox import Results
 from pegel.runtime.logging.limited_log import LimitedLog
 from pegel.runtime.scheduling.timeouts import BroadcastEvent, end_tasks
 from pegel.types import CommittedOffset, TopicPartition
 
 _log = logging.getLogger("pegel.consumer")
 
-# Seconds between checks whether a failure has been raised.
+# Seconds between checks whether the program has gone on after a failure.
 _LOOK_AGAIN = 0.5
 
 
@@ -32,32 +33,28 @@ class OutputGate:
     def __init__(
         self,
         cluster: Cluster,
+        results: Results,
         group: str,
         commit: Callable[[TopicPartition, CommittedOffset], None],
     ) -> None:
         self._outbox, self._group, self._commit = cluster.outbox, group, commit
+        self._results = results
         self._log = LimitedLog(_log, cluster.clock)
         # The positions whose output is being awaited, and those that have come since.
         self._first: dict[TopicPartition, CommittedOffset] = {}
         self._later: dict[TopicPartition, CommittedOffset] = {}
-        self._handled = cluster.outbox.failures  # the failures that the program has got past
         self._task: asyncio.Task[None] | None = None
         self._changed = BroadcastEvent()
         self.is_reading = False
 
-    @property
-    def _has_failure(self) -> bool:
-        return self._outbox.failures > self._handled
-
     def on_reading(self) -> None:
-        """The program asks for more records, so it has dealt with the errors that it has got."""
+        """The program asks for more records, and has dealt with the errors that it has got."""
         self.is_reading = True
-        if self._has_failure and self._outbox.unraised_failure is None:
-            self._handled = self._outbox.failures
+        if self._results.have_failed:
             self._changed.notify_all()
 
     def add(self, tp: TopicPartition, position: CommittedOffset) -> None:
-        if not (self._first or self._later or self._has_failure) and self._outbox.is_idle:
+        if not (self._first or self._later or self._results.have_failed) and self._outbox.is_idle:
             self._commit(tp, position)
         else:
             self._later[tp] = position
@@ -72,13 +69,13 @@ class OutputGate:
         """Wait until all positions are passed on, or a failure holds them back."""
         if not (self._first or self._later):
             return
-        if not self._has_failure:
+        if not self._results.have_failed:
             with self._outbox.hurried():
                 await self._outbox.settle()
-        if self._has_failure:
+        if self._results.have_failed:
             self._log.warning(
                 "group %r: the last records are not committed and will be read again, because "
-                "output of the same client has failed",
+                "a send has failed that may be their result",
                 self._group,
             )
         else:
@@ -99,7 +96,7 @@ class OutputGate:
         while self._first or self._later:
             self._first, self._later = self._first | self._later, {}
             await self._outbox.settle()
-            if self._has_failure:
+            if self._results.have_failed:
                 await self._wait_for_program()
             else:
                 self._pass_on_first()
@@ -113,12 +110,5 @@ class OutputGate:
         try:
             await self._changed.wait(_LOOK_AGAIN)
         except TimeoutError:
-            if (failure := self._outbox.unraised_failure) is not None:
-                self._log.warning(
-                    "group %r commits nothing until the producer's flush() has raised this "
-                    "failure: %s",
-                    self._group,
-                    failure,
-                )
-            elif self.is_reading:
-                self.on_reading()
+            if self.is_reading and not self._results.is_due:  # a callback has got the error
+                self._results.forget()

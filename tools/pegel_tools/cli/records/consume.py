@@ -541,7 +541,7 @@ async def _commit_after(
         if not is_normal_end:
             with suppress(TimeoutError):
                 async with time_limit(_READER_AFTER_SIGNAL):
-                    await output.settle(with_awaited=True)
+                    await output.settle()
     except BrokenPipeError:
         if consumer.has_group and _go_back(consumer, output):
             await _commit_printed(consumer, is_normal_end=False)

@@ -109,16 +109,13 @@ class PipedRecords:
     def is_idle(self) -> bool:
         return not self._undelivered
 
-    @property
-    def unraised_failure(self) -> None:
-        """A closed pipe ends the command, which then commits by hand."""
-
     def hurry(self, change: int) -> None:
         """Only the reader decides how fast the pipe empties."""
 
-    async def settle(self, *, with_awaited: bool) -> None:
+    async def settle(self, whose: object = None) -> None:
+        """The command's own commits know what has been read, so only automatic ones wait."""
         end = self._written
-        while self._undelivered and (self.delivered < end or self._is_broken):
+        while whose is None and self._undelivered and (self.delivered < end or self._is_broken):
             await asyncio.sleep(LOOK_EVERY)
             with suppress(BrokenPipeError):
                 self.check()

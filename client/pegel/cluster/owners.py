@@ -1,0 +1,121 @@
+"""The owner of a send: the job, task or thread that has made it."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import threading
+from concurrent.futures import Future
+from contextvars import ContextVar
+from itertools import count
+from types import FrameType
+from typing import Any
+from weakref import WeakKeyDictionary, ref
+
+from pegel.runtime.processes.caller import current_caller
+
+_EXECUTOR = "concurrent.futures.thread"
+
+# Returns ever higher numbers, which tell what happened first.
+next_moment = count().__next__
+
+
+class Owner:
+    """A task, a thread, one call in a ``ThreadPoolExecutor``, or (without ``caller``) a job.
+
+    Attributes:
+        began: the moment at which it first used a client.
+        starters: the owners that have started this task, directly or through others.
+            ``None`` for a thread, because nothing shows who has started one.
+        knows_its_tasks: the tasks that it starts can be recognized.
+    """
+
+    __slots__ = ("_caller", "began", "is_job", "is_running_job", "knows_its_tasks", "starters")
+
+    def __init__(self, caller: object = None, starters: tuple[Owner, ...] | None = ()) -> None:
+        self._caller: ref[Any] | None = None if caller is None else ref(caller)
+        self.began, self.starters = next_moment(), starters
+        self.is_job = self.is_running_job = self.knows_its_tasks = caller is None
+
+    @property
+    def has_ended(self) -> bool:
+        caller = None if self._caller is None else self._caller()
+        if caller is None:
+            return not self.is_running_job
+        return not caller.is_alive() if isinstance(caller, threading.Thread) else caller.done()
+
+    def may_have_helped(self, reader: Owner, since: int) -> bool:
+        """Whether this owner may have done a part of what ``reader`` began at that moment."""
+        if self.is_job or self.began < since or not self.has_ended:
+            return False
+        return self.starters is None or reader in self.starters or not reader.knows_its_tasks
+
+
+class _ThisThread(threading.local):
+    owner: Owner | None = None
+
+
+this_thread = _ThisThread()
+# Replaces the current task or thread: in a job, in a delivery callback, and in the event loop of
+# the synchronous client.
+sending_for: ContextVar[Owner | None] = ContextVar("sending_for", default=None)
+# The owner of this task, or else of the nearest task that has started it and has one.
+_inherited: ContextVar[Owner | None] = ContextVar("inherited_owner", default=None)
+_of_tasks: WeakKeyDictionary[Any, Owner] = WeakKeyDictionary()
+
+
+def thread_owner() -> Owner:
+    """Return the owner of a call of the synchronous client."""
+    owner = sending_for.get() or this_thread.owner
+    if owner is None:
+        call = _executor_call()
+        owner = this_thread.owner = Owner(call or threading.current_thread(), None)
+        if call is not None:  # the executor runs this callback before the thread's next call
+            call.add_done_callback(lambda _: setattr(this_thread, "owner", None))
+    return owner
+
+
+def current_owner() -> Owner:
+    """Return the owner of a call of the asynchronous client."""
+    if (owner := sending_for.get()) is not None:
+        return owner
+    if (task := current_caller()) is None:
+        return thread_owner()
+    if (owner := _of_tasks.get(task)) is None:
+        parent = _inherited.get()
+        starters = () if parent is None else (parent, *(parent.starters or ()))
+        owner = _of_tasks[task] = Owner(task, tuple(r for r in starters if not r.has_ended))
+    # Before Python 3.12, ``wait_for`` runs a call in another task, with a copy of the context.
+    if not owner.knows_its_tasks and task is asyncio.current_task():
+        owner.knows_its_tasks = True
+        _inherited.set(owner)
+    return owner
+
+
+def owner_behind(call: object) -> Owner:
+    """As ``current_owner``; a task that runs only the code ``call`` acts for its starter.
+
+    ``gather``, ``shield`` and ``create_task`` make such tasks.
+    """
+    task: Any = asyncio.current_task()
+    is_bare = task is not None and getattr(task.get_coro(), "cr_code", None) is call
+    return sending_for.get() or (_inherited.get() if is_bare else None) or current_owner()
+
+
+def is_executor(frame: FrameType) -> bool:
+    return frame.f_globals.get("__name__") == _EXECUTOR
+
+
+def _executor_call() -> Future[Any] | None:
+    """Return the future of the call that a ``ThreadPoolExecutor`` runs in this thread, if any.
+
+    Such a thread outlives its calls, and never flushes. Only its stack shows the current call.
+    """
+    frame: FrameType | None = sys._getframe()
+    while frame is not None:
+        if is_executor(frame):
+            call = getattr(frame.f_locals.get("self"), "future", None)
+            if isinstance(call, Future) and not call.done():
+                return call
+        frame = frame.f_back
+    return None
