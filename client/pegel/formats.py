@@ -17,18 +17,65 @@ import msgpack
 _OTHER_KEYS_MAX = 4096
 
 
-def _for_json(value: object) -> object:
+# What to do instead, by the name of a type that JSON cannot represent.
+_REMEDIES = {
+    "bytes": "pass value.decode() for text, or base64.b64encode(value).decode()",
+    "bytearray": "pass value.decode() for text, or base64.b64encode(value).decode()",
+    "set": "pass sorted(value)",
+    "frozenset": "pass sorted(value)",
+    "timedelta": "pass value.total_seconds()",
+    "Timedelta": "pass value.total_seconds()",
+    "timedelta64": 'pass value / numpy.timedelta64(1, "s")',
+    "DataFrame": 'pass its rows, as table.to_dict("records")',
+    "Series": "pass value.to_dict() or value.tolist()",
+}
+# The same, by a word in the error of Python's encoder.
+_OTHER_REMEDIES = {
+    "Out of range float": (
+        "JSON has neither NaN nor infinity, so pass None for a missing number; with pandas, "
+        "use table.astype(object).where(table.notna(), None)"
+    ),
+    "keys must be": "convert the keys with str()",
+    "Circular reference": "leave out the part that refers back to the value",
+    "surrogates": 'the text has half of a character; use text.encode(errors="replace").decode()',
+}
+
+
+def _for_json(value: Any) -> object:
     from decimal import Decimal  # Most programs never need this module.
 
-    if is_dataclass(value) and not isinstance(value, type):
+    kind = type(value)
+    if is_dataclass(kind):
         return {field.name: getattr(value, field.name) for field in fields(value)}
     if isinstance(value, date | time):
-        return value.isoformat()
+        is_missing = value != value  # noqa: PLR0124  # pandas' NaT
+        return None if is_missing else value.isoformat()
     if isinstance(value, Decimal | UUID):
         return str(value)
     if isinstance(value, Enum):
         return value.value
-    raise TypeError(f"JSON cannot represent the type {type(value).__name__}")
+    if hasattr(kind, "model_dump"):  # Pydantic
+        return value.model_dump(mode="json")
+    if hasattr(kind, "__fields__") and hasattr(kind, "json"):  # Pydantic 1
+        return json.loads(value.json())
+    library = kind.__module__.partition(".")[0]
+    if (library, kind.__name__) in {("pandas", "NAType"), ("numpy", "MaskedConstant")}:
+        return None
+    if library == "numpy" and hasattr(value, "tolist") and kind.__name__ not in _REMEDIES:
+        return _from_numpy(value)
+    remedy = _REMEDIES.get(kind.__name__, "convert it to a dict, a list, text or a number first")
+    raise TypeError(f"JSON cannot represent the type {kind.__name__}: {remedy}")
+
+
+def _from_numpy(value: Any) -> object:
+    kind = value.dtype.kind
+    if kind not in "fMm" or value.dtype.name == "float64":
+        return complex(value) if kind == "c" and not value.ndim else value.tolist()
+    if hasattr(value, "__len__"):  # an array
+        return list(value) if value.ndim else value[()]
+    # ``tolist`` would turn nanoseconds into a number, and float32's 0.1 into 0.10000000149.
+    text = str(value)
+    return float(text) if kind == "f" else None if text == "NaT" else text
 
 
 _JSON = json.JSONEncoder(
@@ -41,11 +88,20 @@ def to_json(value: object) -> bytes:
 
     A dataclass becomes an object, and an ``Enum`` its value. A date or time becomes text in ISO
     8601. A ``UUID`` becomes text, and so does a ``Decimal``, since readers would round a number.
+    NumPy's numbers, booleans and arrays, and Pydantic's models, are written too. A missing date
+    (``NaT``) and ``pandas.NA`` become ``null``.
 
     Raises:
         TypeError, ValueError: JSON cannot represent the value; that includes infinity and NaN.
     """
-    return _JSON.encode(value).encode()
+    try:
+        return _JSON.encode(value).encode()
+    except (TypeError, ValueError) as error:
+        for words, remedy in _OTHER_REMEDIES.items():
+            if words in str(error):
+                kind = TypeError if isinstance(error, TypeError) else ValueError
+                raise kind(f"{error}: {remedy}") from None
+        raise
 
 
 def from_json(data: bytes) -> Any:

@@ -29,6 +29,16 @@ def read_committed(client: pegel.Client, topic: str) -> list[pegel.ConsumerRecor
     return records
 
 
+def offsets_if_any(
+    client: pegel.Client, group: str
+) -> dict[pegel.TopicPartition, pegel.CommittedOffset]:
+    """A group's offsets; none while the group does not exist."""
+    try:
+        return client.admin.group_offsets(group)
+    except pegel.GroupNotFoundError:
+        return {}
+
+
 def grouped(pairs: Iterable[tuple[K, T]]) -> dict[K, list[T]]:
     groups: dict[K, list[T]] = defaultdict(list)
     for key, value in pairs:

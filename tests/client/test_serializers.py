@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import pickle
+from datetime import datetime, timedelta
 from itertools import islice
+from types import SimpleNamespace
 
 import msgpack
 import pytest
@@ -148,6 +150,56 @@ def test_mistakes_are_reported_at_once() -> None:
 def test_formats(value: object) -> None:
     assert from_json(to_json(value)) == value
     assert from_msgpack(to_msgpack(value)) == value
+
+
+def _numpy(name, kind, text, item):
+    """A stand-in for a scalar of NumPy."""
+    members = {"__module__": "numpy", "ndim": 0, "dtype": SimpleNamespace(kind=kind, name=name)}
+    return type(name, (), members | {"__str__": lambda _: text, "tolist": lambda _: item})()
+
+
+class NaT(datetime):
+    def __ne__(self, other):
+        return True
+
+
+class Model:
+    def model_dump(self, mode):
+        return {"mode": mode}
+
+
+@pytest.mark.parametrize(
+    ("value", "written"),
+    [
+        (_numpy("int64", "i", "7", 7), b"7"),
+        (_numpy("bool", "b", "True", True), b"true"),
+        (_numpy("float32", "f", "0.1", 0.10000000149), b"0.1"),
+        (_numpy("datetime64", "M", "2026-01-02", 1), b'"2026-01-02"'),
+        (_numpy("datetime64", "M", "NaT", None), b"null"),
+        (NaT(1, 1, 1), b"null"),
+        (Model(), b'{"mode":"json"}'),
+    ],
+    ids=lambda value: type(value).__name__,
+)
+def test_json_writes_the_values_of_data_libraries(value, written):
+    assert to_json(value) == written
+
+
+@pytest.mark.parametrize(
+    ("value", "remedy"),
+    [
+        (b"", "decode"),
+        ({1}, "sorted"),
+        (timedelta(1), "total_seconds"),
+        (float("nan"), "pass None"),
+        ({(1, 2): 3}, "convert the keys"),
+        (["\ud800"], "half of a character"),
+        (Model, "convert it to a dict"),
+    ],
+)
+def test_what_json_refuses_gets_a_remedy(value, remedy):
+    with pytest.raises((TypeError, ValueError), match=remedy):
+        to_json(value)
 
 
 @pytest.mark.parametrize("key", [42, -1, 2**64 - 1, 1.5, None, True, b"a", (1, ("a", 2))])

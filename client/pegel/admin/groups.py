@@ -210,10 +210,31 @@ class GroupAdmin(AdminBase):
         *,
         timeout: float | None = None,
     ) -> dict[TopicPartition, CommittedOffset]:
-        """Return a group's committed offsets, all or for ``partitions``; empty for no such group.
+        """Return a group's committed offsets, all or for ``partitions``.
 
         In a share group, these are its start offsets: everything before them is done.
+
+        Raises:
+            GroupNotFoundError, TopicNotFoundError, PegelError.
         """
+        chosen = None if partitions is None else [TopicPartition(*p) for p in partitions]
+        found = await self._offsets_if_any(group, chosen, timeout=timeout)
+        if not found:
+            await self.describe_group(group, timeout=timeout)
+        if without := set(chosen or ()).difference(found):
+            known, _ = await self._existing(without, self._timeout(timeout), whole_topics=False)
+            if missing := without.difference(known):
+                raise broker_error(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, str(min(missing)))
+        return found
+
+    async def _offsets_if_any(
+        self,
+        group: str,
+        partitions: Sequence[TopicPartition | tuple[str, int]] | None = None,
+        *,
+        timeout: float | None = None,
+    ) -> dict[TopicPartition, CommittedOffset]:
+        """As ``group_offsets``, for callers to whom a missing group is one without offsets."""
         chosen = None if partitions is None else [TopicPartition(*p) for p in partitions]
         coordinator = Coordinator(self._cluster, group)
         wait = self._timeout(timeout)
@@ -361,13 +382,22 @@ class GroupAdmin(AdminBase):
                 for how long it has waited.
 
         Raises:
-            PegelError: the offsets cannot be read.
+            GroupNotFoundError. PegelError: the offsets cannot be read.
         """
+        lags = await self._lag_if_any(group, seconds=seconds, timeout=timeout)
+        if not lags:
+            await self.describe_group(group, timeout=timeout)
+        return lags
+
+    async def _lag_if_any(
+        self, group: str, *, seconds: bool = False, timeout: float | None = None
+    ) -> list[PartitionLag]:
+        """As ``group_lag``, but a missing group has no lag."""
         attempt = partial(self._group_lag, group, seconds)
         return await despite_moves(self._cluster, attempt, self._timeout(timeout))
 
     async def _group_lag(self, group: str, seconds: bool, wait: float) -> list[PartitionLag]:
-        committed = await self.group_offsets(group, timeout=wait)
+        committed = await self._offsets_if_any(group, timeout=wait)
         described = (await self.describe_groups([group], timeout=wait)).get(group)
         wanted = set(committed)
         for member in () if described is None else described.members:

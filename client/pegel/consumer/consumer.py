@@ -36,7 +36,12 @@ from pegel.consumer.running import RunningConsumer
 from pegel.consumer.seeking import as_offset
 from pegel.consumer.subscription import PartitionState, Subscription
 from pegel.consumer.topics import Topics
-from pegel.errors import CommitFailedError, ConnectionFailedError, RequestTimeoutError
+from pegel.errors import (
+    CommitFailedError,
+    ConnectionFailedError,
+    RequestTimeoutError,
+    TopicNotFoundError,
+)
 from pegel.metrics import clients
 from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.text.parsing.times import to_milliseconds
@@ -402,12 +407,12 @@ class Consumer(Generic[K, V]):
     def lag(self, partition: TopicPartition | tuple[str, int]) -> int | None:
         """Return the number of records between the position and the partition's end.
 
+        That includes the records behind an open transaction.
         The result is ``None`` until a broker has responded, and for a revoked partition.
         """
         if self._is_revoked(partition):
             return None
-        read_committed = self._options.isolation_level == 1
-        return lag_of(self._state(partition), self._progress, read_committed=read_committed)
+        return lag_of(self._state(partition), self._progress)
 
     def reached(self, ends: Mapping[TopicPartition, int]) -> bool:
         """Whether every partition in ``ends`` has been read up to that offset.
@@ -425,13 +430,28 @@ class Consumer(Generic[K, V]):
         return await self._offsets_at(EARLIEST)
 
     async def end_offsets(self) -> dict[TopicPartition, int]:
-        """Offset after the last readable record in each assigned partition.
+        """Offset after the last record in each assigned partition.
 
-        A new member of a group first waits for its partitions. If an open transaction holds back
-        later records, the result is its first offset, and a warning is logged.
+        A new member of a group first waits for its partitions. An open transaction is not the end:
+        with ``read_committed``, these offsets are ``reached`` only after the transaction has ended.
+
+        Raises:
+            TopicNotFoundError: the consumer's patterns match no topic.
         """
-        running = await self._started()
-        return await running.seeker.readable_ends(await self._assigned())
+        running, topics = await self._started(), self._choice.topics
+        partitions = await self._assigned()
+        if topics.patterns and not (partitions or topics.names):
+            existing = await self._cluster.metadata.fetch(
+                None, timeout=self._lifecycle.timeout(None)
+            )
+            if not any(topics.match(topic.name or "") for topic in existing.topics):
+                patterns = " or ".join(repr(pattern.pattern) for pattern in topics.patterns)
+                raise TopicNotFoundError(f"no topic that this user may see matches {patterns}")
+        return await running.seeker.ends(partitions)
+
+    async def _readable_ends(self) -> dict[TopicPartition, int]:
+        """As ``end_offsets``, but only up to the first open transaction that holds reading up."""
+        return await self._offsets_at(LATEST)
 
     async def offsets_at(self, timestamp: int | datetime) -> dict[TopicPartition, int]:
         """Return each assigned partition's first offset at or after ``timestamp``.

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import SupportsIndex
 
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.list_offsets import LATEST, find_offsets, find_stable_ends
+from pegel.cluster.list_offsets import LATEST, find_offsets
 from pegel.consumer.commits.group_offsets import GroupOffsets
 from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.consumer.lifecycle import Lifecycle
@@ -91,15 +91,7 @@ class Seeker:
             isolation_level=self._isolation_level,
         )
 
-    async def readable_ends(
-        self, partitions: Sequence[TopicPartition]
-    ) -> dict[TopicPartition, int]:
-        """Ask for the ends, and warn of those that are only where an open transaction begins."""
-        if not self._isolation_level:
-            return await self.offsets_at(LATEST, partitions)
-        ends, held = await find_stable_ends(
-            self._cluster, partitions, self._lifecycle.request_timeout
-        )
-        for tp in held:
-            self._fetcher.open_transactions.report(tp, ends[tp])
-        return ends
+    async def ends(self, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, int]:
+        """Ask for the ends, which include the records of open transactions."""
+        times = dict.fromkeys(partitions, LATEST)
+        return await find_offsets(self._cluster, times, timeout=self._lifecycle.request_timeout)

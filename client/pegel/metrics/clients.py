@@ -23,17 +23,42 @@ from pegel.metrics.histogram import SECONDS, Histogram
 if TYPE_CHECKING:
     from prometheus_client.core import Metric as TheirMetric
 
+    from pegel.errors import PegelError
     from pegel.types import TopicPartition
 
 BYTES = (256.0, 1_024.0, 4_096.0, 16_384.0, 65_536.0, 262_144.0, 1_048_576.0)
 # Partitions whose lag is shown individually.
 MAX_LAG_SERIES = 1_000
+# Each of these has a series from the start: increase() misses the event with which a series begins.
+_ERRORS = (
+    "CLUSTER_AUTHORIZATION_FAILED",
+    "INVALID_PRODUCER_EPOCH",
+    "INVALID_RECORD",
+    "INVALID_TIMESTAMP",
+    "INVALID_TOPIC_EXCEPTION",
+    "INVALID_TXN_STATE",
+    "MESSAGE_TOO_LARGE",
+    "NETWORK_EXCEPTION",
+    "OTHER",
+    "PRODUCER_FENCED",
+    "RECORD_LIST_TOO_LARGE",
+    "REQUEST_TIMED_OUT",
+    "SASL_AUTHENTICATION_FAILED",
+    "TOPIC_AUTHORIZATION_FAILED",
+    "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+    "TRANSACTION_ABORTABLE",
+    "UNKNOWN_SERVER_ERROR",
+    "UNKNOWN_TOPIC_OR_PARTITION",
+    "UNSUPPORTED_VERSION",
+)
 
 CLIENTS = Catalogue("pegel_")
 CLIENTS.begin("producers")
 producer_records = CLIENTS.counter("producer_records_total", "Records acknowledged.")
 producer_errors = CLIENTS.counter(
-    "producer_errors_total", "Records that failed, by the error's name.", "error"
+    "producer_errors_total",
+    "Records that failed, by the error's name; OTHER for rare ones.",
+    "error",
 )
 producer_ack = CLIENTS.histogram(
     "producer_ack_duration_seconds",
@@ -66,7 +91,7 @@ class ProducerStats:
 
     def __init__(self) -> None:
         self.records = 0
-        self.errors: dict[str, int] = {}
+        self.errors = dict.fromkeys(_ERRORS, 0)
         self.acknowledged = Histogram(SECONDS)
         self.batch_bytes = Histogram(BYTES)
 
@@ -75,15 +100,14 @@ class ProducerStats:
         self.acknowledged.observe(seconds)
         self.batch_bytes.observe(size)
 
-    def on_failed(self, records: int, error: BaseException) -> None:
-        code = getattr(error, "code", None)
-        name = getattr(code, "name", None) or type(error).__name__
-        self.errors[name] = self.errors.get(name, 0) + records
+    def on_failed(self, records: int, error: PegelError) -> None:
+        name = error.code.name
+        self.errors[name if name in self.errors else "OTHER"] += records
 
     def add(self, other: ProducerStats) -> None:
         self.records += other.records
-        for name, count in list(other.errors.items()):
-            self.errors[name] = self.errors.get(name, 0) + count
+        for name, count in other.errors.items():
+            self.errors[name] += count
         self.acknowledged.add(other.acknowledged)
         self.batch_bytes.add(other.batch_bytes)
 

@@ -84,6 +84,7 @@ class InterceptedProducer(Producer[K_contra, V_contra]):
         sent = self._intercept(topic, given_values, given_keys, partition, headers, timestamps)
         delivery = ManyDelivery()
         if not sent:
+            await self._partitions(topic, wait, partition)
             return delivery
         chunk = RecordChunk(topic, 0, self._cluster.clock.wall_ms(), owner)
         chunk.callbacks = list(sent)

@@ -391,7 +391,8 @@ class Producer(Generic[K_contra, V_contra]):
         wait = self._options.delivery_timeout if timeout is None else timeout
         ends = self._loop.time() + wait
         transaction = self._transaction()
-        if not values:
+        if not values:  # a wrong name must not go unnoticed until there are records
+            await self._partitions(topic, wait, partition)
             return delivery
         headers = None if headers is None else as_column(headers, "headers")
         if timestamps is None:

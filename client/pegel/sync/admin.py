@@ -420,9 +420,12 @@ class Admin:
         *,
         timeout: float | None = None,
     ) -> dict[TopicPartition, CommittedOffset]:
-        """Return a group's committed offsets, all or for ``partitions``; empty for no such group.
+        """Return a group's committed offsets, all or for ``partitions``.
 
         In a share group, these are its start offsets: everything before them is done.
+
+        Raises:
+            GroupNotFoundError, TopicNotFoundError, PegelError.
         """
         return self._portal.call(
             self._inner.group_offsets(group, collected(partitions), timeout=timeout)
@@ -476,7 +479,7 @@ class Admin:
                 for how long it has waited.
 
         Raises:
-            PegelError: the offsets cannot be read.
+            GroupNotFoundError. PegelError: the offsets cannot be read.
         """
         return self._portal.call(self._inner.group_lag(group, seconds=seconds, timeout=timeout))
 

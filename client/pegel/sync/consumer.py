@@ -274,6 +274,7 @@ class Consumer(Generic[K, V]):
     def lag(self, partition: TopicPartition | tuple[str, int]) -> int | None:
         """Return the number of records between the position and the partition's end.
 
+        That includes the records behind an open transaction.
         The result is ``None`` until a broker has responded, and for a revoked partition.
         """
         return self._portal.run(self._inner.lag, partition)
@@ -294,10 +295,13 @@ class Consumer(Generic[K, V]):
         return self._portal.call(self._inner.beginning_offsets())
 
     def end_offsets(self) -> dict[TopicPartition, int]:
-        """Offset after the last readable record in each assigned partition.
+        """Offset after the last record in each assigned partition.
 
-        A new member of a group first waits for its partitions. If an open transaction holds back
-        later records, the result is its first offset, and a warning is logged.
+        A new member of a group first waits for its partitions. An open transaction is not the end:
+        with ``read_committed``, these offsets are ``reached`` only after the transaction has ended.
+
+        Raises:
+            TopicNotFoundError: the consumer's patterns match no topic.
         """
         return self._portal.call(self._inner.end_offsets())
 

@@ -40,7 +40,9 @@ def cluster_state(bootstrap: str, group: str, partitions: Sequence[tuple[str, in
 
         def stable_ends() -> Iterable[str]:
             with client.consumer(partitions=partitions, isolation="read_committed") as consumer:
-                for place, end in sorted(consumer.end_offsets().items()):
+                for place, end in sorted(
+                    consumer._portal.call(consumer._inner._readable_ends()).items()
+                ):
                     yield f"{end} in {place}"
 
         return [

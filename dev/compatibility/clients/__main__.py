@@ -14,6 +14,7 @@ from pathlib import Path
 import pegel
 from dev.compatibility import client_results
 from dev.compatibility.clients.programs import PROGRAMS, Program, lines
+from dev.support.losses import offsets_if_any
 from pegel.testing import LocalCluster
 from pegel_bench.systems.kafka import KafkaCluster
 
@@ -75,7 +76,7 @@ def _on(program: Program, folder: Path, bootstrap: str, topic: str) -> dict[str,
                 batch = reader.next_batch(timeout=0.2)
                 if batch is not None:
                     seen.update((value or b"").decode() for value in batch.values)
-        offsets = client.admin.group_offsets(topic)
+        offsets = offsets_if_any(client, topic)
         return client_results.outcomes(
             printed, seen, max((o.offset for o in offsets.values()), default=0)
         )

@@ -180,3 +180,11 @@ async def test_the_metadata_of_many_topics_is_requested_together(call: str) -> N
         async with AsyncClient(f"{address[0]}:{address[1]}") as client:
             assert (await getattr(client.admin, call)(partitions)).keys() == partitions.keys()
         assert listener.shared.accounting.by_api[ApiKey.METADATA].count <= 2
+
+
+async def test_a_retention_time_in_seconds_is_refused_unless_it_is_text() -> None:
+    async with FakeCluster() as cluster, AsyncClient(cluster.bootstrap) as client:
+        with pytest.raises(ValueError, match="pass 86400000"):
+            await client.create_topic("t", config={"retention.ms": 86400})
+        await client.create_topic("t", config={"retention.ms": "86400"})
+        await client.admin.alter_config("topic", "t", {"retention.ms": 60_000})

@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+import pegel
 from dev.support.tiers import marked
 from tests.client.consumer.group_members import T, connected, drain, fill
 from tests.client.consumer.simulated import read, simulated
@@ -45,17 +46,35 @@ async def test_aborted_records_are_left_out_and_an_open_transaction_is_named(sit
 
 
 @simulated
-async def test_an_end_that_is_only_the_start_of_an_open_transaction_is_named(site, caplog):
-    async with site.client.consumer("orders") as consumer:
-        await consumer.end_offsets()
-        assert "open transaction" not in caplog.text
-        async with (
-            site.client.producer(transactional_id="shop") as producer,
-            producer.transaction(),
-        ):
+async def test_an_open_transaction_is_not_the_end(site):
+    producer = site.client.producer(transactional_id="shop")
+    async with producer, site.client.consumer("orders", offset_reset="earliest") as consumer:
+        async with producer.transaction():
             await producer.send("orders", b"open", partition=1)
-            assert (await consumer.end_offsets())["orders", 1] == 0
-    assert "holds back the records of orders-1" in caplog.text
+            await site.write(b"behind it", 1)
+            ends = await consumer.end_offsets()
+            assert await read(consumer) == []
+            assert (consumer.reached(ends), consumer.lag(("orders", 1))) == (False, 2)
+        assert await read(consumer) == [b"open", b"behind it"]
+        assert consumer.reached(ends)
+
+
+@simulated
+async def test_a_missing_group_or_topic_is_no_empty_answer(site):
+    admin = site.client.admin
+    await admin.alter_group_offsets("g", {("orders", 0): 0})
+    for ask in admin.group_offsets, admin.group_lag:
+        with pytest.raises(pegel.GroupNotFoundError):
+            await ask("typo")
+    assert await admin.group_offsets("g", [("orders", 1)]) == {}
+    with pytest.raises(pegel.TopicNotFoundError):
+        await admin.group_offsets("g", [("typo", 0)])
+    with pytest.raises(pegel.TopicNotFoundError):
+        await site.client.send_many("typo", [])
+    for group in None, "new":
+        async with site.client.consumer("^typo", group=group) as consumer:
+            with pytest.raises(pegel.TopicNotFoundError):
+                await consumer.end_offsets()
 
 
 @protocols

@@ -9,6 +9,7 @@ from contextlib import suppress
 import pytest
 
 import pegel
+from dev.support.losses import offsets_if_any
 from dev.support.tiers import marked
 from pegel.runtime.processes.caller import calling_thread
 from tests.client.consumer.simulated import read, simulated
@@ -143,7 +144,7 @@ def test_the_synchronous_client_notices_an_exception_when_it_is_closed(fails):
             if fails:
                 raise ZeroDivisionError
         with pegel.Client(cluster.bootstrap) as client:
-            assert len(client.admin.group_offsets("g")) == (0 if fails else 1)
+            assert len(offsets_if_any(client, "g")) == (0 if fails else 1)
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from dev.support.fake_apis import HANDLERS
 from dev.support.fake_broker import FakeBroker, FakeCluster, Fault
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
-from pegel.errors import AuthorizationError, DeliveryTimeoutError, TopicNotFoundError
+from pegel.errors import AuthorizationError, BrokerError, DeliveryTimeoutError, TopicNotFoundError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.init_producer_id import InitProducerIdRequest
@@ -209,3 +209,14 @@ async def test_a_batch_that_is_found_too_large_after_its_time_is_not_sent_again(
             await producer.flush()
             assert producer._sender.memory.used == 0
         assert cluster.topics["t"].partitions[0].values() == []
+
+
+@pytest.mark.parametrize("code", [ErrorCode.INVALID_RECORD, ErrorCode.INVALID_REQUIRED_ACKS])
+async def test_the_counter_of_a_failure_exists_before_the_first_one(code) -> None:
+    async with connected() as (cluster, client), client.producer() as producer:
+        before = dict(producer._sender.stats.errors)
+        cluster.script(ApiKey.PRODUCE, code)
+        with pytest.raises(BrokerError):
+            await producer.send("t", b"refused")
+        after = producer._sender.stats.errors
+    assert (after.keys(), sum(before.values()), sum(after.values())) == (before.keys(), 0, 1)

@@ -33,7 +33,7 @@ class RealQueue:
         return [(record.value, dict(record.headers)) for record in records]
 
     async def left(self) -> int:
-        return sum(lag.records or 0 for lag in await self.client.admin.group_lag("g"))
+        return sum(lag.records or 0 for lag in await self.client.admin._lag_if_any("g"))
 
 
 def crash(client: pegel.AsyncClient) -> None:

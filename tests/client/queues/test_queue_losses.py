@@ -7,6 +7,8 @@ import asyncio
 import pytest
 
 import pegel
+from dev.support.node import running_node
+from pegel_addons.queues.broker import metrics
 from pegel_addons.queues.cli.explain import explain_share_group
 from tests.client.queues.real_queue import crash, real_queue
 
@@ -69,13 +71,25 @@ async def test_jobs_that_a_group_at_the_end_has_skipped_are_explained() -> None:
         await real.client.send_many("jobs", [b"early", b"early"])
         async with real.client.queue("jobs", group="g") as queue:
             first = asyncio.ensure_future(anext(queue))
-            while not any(lag.committed for lag in await admin.group_lag("g")):
+            while not any(lag.committed for lag in await admin._lag_if_any("g")):
                 await asyncio.sleep(0.01)
             await real.client.send("jobs", b"late")
             job = await first
             assert job.value == b"late"
             job.accept()
             group = await admin.describe_group("g")
-        how, skipped = explain_share_group(group, await admin.group_lag("g"))
+        how, skipped = explain_share_group(group, await admin._lag_if_any("g"))
         assert how.text.endswith("no jobs are left")
         assert skipped.text.startswith("it has skipped 2 jobs written before its first worker")
+
+
+async def test_counters_of_failures_exist_before_the_first_failure() -> None:
+    async with running_node(share_coordinator_state_topic_num_partitions=3) as node:
+        host, port = node.node.addresses.client
+        async with pegel.AsyncClient(f"{host}:{port}") as client:
+            await client.create_topic("jobs", partitions=1)
+            await client.send("jobs", b"job")
+            async with client.queue("jobs", group="g") as queue:
+                (await anext(queue)).accept()
+                found = dict(metrics.readings(node.node.components()))
+    assert list(found[metrics.share_failed]) == [(("g",), 0)]

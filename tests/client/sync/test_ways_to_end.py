@@ -9,6 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 import pegel
+from dev.support.losses import offsets_if_any
 from dev.support.processes import PATIENT
 from pegel.testing import LocalCluster
 from tests.client.sync import ending
@@ -34,7 +35,7 @@ def client() -> Iterator[pegel.Client]:
 
 def left_behind(client: pegel.Client, way: str) -> tuple[int, int | None, bool]:
     """How many jobs are committed, how many results are written, and whether the lock is taken."""
-    committed = sum(one.offset for one in client.admin.group_offsets(way).values())
+    committed = sum(one.offset for one in offsets_if_any(client, way).values())
     results = client.admin.describe_topic(way, offsets=True).partitions[0].end_offset
     return committed, results, bool(client.state.entries(f"locks/{way}/").entries)
 

@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 
 from dev.support.kafka_jars import CLASSPATH, mirror_maker
+from dev.support.losses import offsets_if_any
 from dev.support.node import free_port
 from dev.support.processes import PATIENT
 from dev.support.waiting import wait_until
@@ -93,7 +94,7 @@ class Cluster:
         return sum(end.offset for end in ends.values())
 
     def offsets(self, group: str) -> dict[TopicPartition, int]:
-        found = self.client.admin.group_offsets(group)
+        found = offsets_if_any(self.client, group)
         return {partition: committed.offset for partition, committed in found.items()}
 
     @contextmanager

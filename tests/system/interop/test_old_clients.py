@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.losses import offsets_if_any
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
 from pegel_bench.systems.kafka import classpath
@@ -136,7 +137,7 @@ def test_a_client_writes_reads_commits_and_resumes_through_a_killed_leader(
 
     def has_committed_everything():
         (end,) = client.admin.list_offsets({pegel.TopicPartition(TOPIC, 0): -1}).values()
-        return [each.offset for each in client.admin.group_offsets(GROUP).values()] == [end.offset]
+        return [each.offset for each in offsets_if_any(client, GROUP).values()] == [end.offset]
 
     with running(words("read"), output), running(words("write"), tmp_path / "unused") as writer:
         send(writer, before)

@@ -15,6 +15,7 @@ from random import Random
 import pytest
 
 import pegel
+from dev.support.losses import offsets_if_any
 from dev.support.waiting import wait_until
 from pegel.admin.types import ConfigResourceType
 from pegel.testing import LocalCluster
@@ -87,7 +88,7 @@ def test_slow_copies_of_a_busy_broker_start_and_go_on(copies: int, tmp_path: Pat
                 client.create_topic(topic, partitions=1, config={"segment.bytes": 200_000})
             busy = pool.submit(_keep_busy, cluster.bootstrap, stop)
             try:
-                wait_until(lambda: busy.done() or client.admin.group_offsets("g"))
+                wait_until(lambda: busy.done() or offsets_if_any(client, "g"))
                 copying = []
                 for seed in range(copies):
                     copying.append(

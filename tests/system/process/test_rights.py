@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.losses import offsets_if_any
 from dev.support.processes import PATIENT, WAIT
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
@@ -170,7 +171,8 @@ def test_the_acls_in_the_manual_are_sufficient_for_applications(cluster: LocalCl
     with pegel.Client(cluster.bootstrap, credentials=watcher) as client:
         assert client.admin.describe_cluster().brokers
         wait_until(
-            lambda: bool(client.admin.group_lag("copiers")), "the committed offsets are visible"
+            lambda: bool(offsets_if_any(client, "copiers") and client.admin.group_lag("copiers")),
+            "the committed offsets are visible",
         )
         with pytest.raises(pegel.AuthorizationError):
             client.send("orders", b"no")
@@ -231,7 +233,9 @@ def test_a_worker_that_may_only_read_begins_with_the_oldest_job(cluster: LocalCl
 def test_errors_of_jobs_are_shown_only_to_those_who_may_read_them(cluster: LocalCluster) -> None:
     def last_error(client: pegel.Client) -> str | None:
         """None while a broker does not know the user, the rights or the rejection yet."""
-        with suppress(pegel.AuthenticationError, pegel.AuthorizationError):
+        with suppress(
+            pegel.AuthenticationError, pegel.AuthorizationError, pegel.GroupNotFoundError
+        ):
             for lag in client.admin.group_lag("payers"):
                 if lag.progress is not None and lag.progress.rejected:
                     return "" if lag.progress.last_error is None else lag.progress.last_error.text

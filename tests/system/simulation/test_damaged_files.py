@@ -208,7 +208,9 @@ class Site:
         assert dict(compacted) == table
         assert {value for _, value in compacted} == {*self.committed}
         for number in range(ROUNDS):
-            offsets = self.told.run(self.client.admin.group_offsets(f"g{number}", timeout=60), 90.0)
+            offsets = self.told.run(
+                self.client.admin._offsets_if_any(f"g{number}", timeout=60), 90.0
+            )
             assert [committed.offset for committed in offsets.values()] == [3]
 
     async def _read(self, topic: str) -> list[tuple[bytes | None, bytes | None]]:

@@ -153,7 +153,7 @@ class GroupTranslator:
         plan = Takeover({}, [missing] if missing else unmatched_groups(route, translated))
         followed, self._followed = self._followed, {}
         for group, found in translated.items():
-            now = await self._destination.admin.group_offsets(group) if found else {}
+            now = await self._destination.admin._offsets_if_any(group) if found else {}
             ours = self._followed[group] = followed.get(group, {})
             changed, problems = {}, []
             for tp, there in sorted(found.items()):

@@ -137,7 +137,7 @@ async def delete_topic(client: AsyncClient, given: Arguments) -> Mapping[str, ob
 async def delete_group(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
     """The group must not have members."""
     group = given.text("group")
-    lags = await client.admin.group_lag(group, timeout=TIMEOUT)
+    lags = await client.admin._lag_if_any(group, timeout=TIMEOUT)
     if given.has("execute"):
         await client.admin.delete_group(group, timeout=TIMEOUT)
     offsets = sum(lag.committed is not None for lag in lags)
@@ -147,7 +147,7 @@ async def delete_group(client: AsyncClient, given: Arguments) -> Mapping[str, ob
 async def forget_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
     """Delete a group's offsets in a topic that it does not read any more."""
     group, topic = given.text("group"), given.text("topic")
-    known = await client.admin.group_offsets(group, timeout=TIMEOUT)
+    known = await client.admin._offsets_if_any(group, timeout=TIMEOUT)
     chosen = {tp: found.offset for tp, found in sorted(known.items()) if tp.topic == topic}
     if not chosen:
         raise ArgumentError(f"group {group} has no offsets in {topic}")

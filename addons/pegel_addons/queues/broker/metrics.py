@@ -77,7 +77,9 @@ def readings(node: NodeComponents) -> Iterator[Reading]:
     busiest = shares.in_flight().most_common(MAX_SERIES)
     yield share_in_flight, [((group,), count) for group, count in busiest]
     yield by_label(share_retrying, shares.retrying().most_common(MAX_SERIES))
-    yield by_label(share_failed, list(counters.failed.copy().items()))
+    # A series that began with a group's first failure would hide that failure from increase().
+    failed = {group: 0 for group, _ in busiest} | counters.failed.copy()
+    yield by_label(share_failed, list(failed.items()))
     acknowledged = [(kind.name.lower(), counters.acknowledged[kind]) for kind in AcknowledgeType]
     yield by_label(share_acknowledged, acknowledged)
     repeated = counters.redelivered

@@ -270,7 +270,7 @@ def _listeners(node: NodeComponents) -> Iterator[Reading]:
 
 
 def _requests(listener: ClientListener, node: NodeComponents) -> Iterator[Reading]:
-    """APIs with at least one request, and those that are always included."""
+    """Counters of all APIs; details of those that have had a request, or are always included."""
     accounting = listener.accounting
     logins = listener.logins
     yield by_label(d.logins, [("successful", logins.successful), ("failed", logins.failed)])
@@ -278,7 +278,7 @@ def _requests(listener: ClientListener, node: NodeComponents) -> Iterator[Readin
     refused = {} if authorizer is None else authorizer.refused
     yield by_label(d.refusals, [(name, refused.get(kind, 0)) for kind, name in _REFUSED])
     apis = [stats for stats in accounting.all() if stats.count or stats.name in _ALWAYS]
-    yield from read(d.api_counters, [((stats.name,), stats) for stats in apis])
+    yield from read(d.api_counters, [((stats.name,), stats) for stats in accounting.all()])
     yield d.request_errors, _errors(apis)
     yield d.request_duration, [((stats.name,), stats.duration) for stats in apis]
     yield d.request_phase, _phases(apis)

@@ -10,12 +10,11 @@ from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.types import TopicPartition
 
 
-def lag_of(state: PartitionState, progress: Progress, *, read_committed: bool) -> int | None:
+def lag_of(state: PartitionState, progress: Progress) -> int | None:
     """Return the offsets between the reader and the partition's end; ``None`` if not known yet."""
     if UNKNOWN in {state.high_watermark, state.position}:
         return None
-    end = state.last_stable_offset if read_committed else state.high_watermark
-    return max(0, end - progress.position(state))
+    return max(0, state.high_watermark - progress.position(state))
 
 
 def has_reached(

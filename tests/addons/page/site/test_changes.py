@@ -28,10 +28,10 @@ async def shown_and_done(change, given):
             leader=-1, start_offset=None, end_offset=None
         )
     admin.topic_settings.return_value = {"t": given.get("policy", "delete")}
-    admin.group_offsets.return_value = dict.fromkeys(
+    admin._offsets_if_any.return_value = dict.fromkeys(
         [TP, TopicPartition("other", 0)], CommittedOffset(5)
     )
-    admin.group_lag.return_value = [SimpleNamespace(committed=offset) for offset in (5, 5, None)]
+    admin._lag_if_any.return_value = [SimpleNamespace(committed=offset) for offset in (5, 5, None)]
     result = await change(
         SimpleNamespace(admin=admin), Arguments({"topic": "t", "group": "g"} | given)
     )

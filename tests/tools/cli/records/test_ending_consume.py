@@ -10,6 +10,7 @@ import sys
 import pytest
 
 import pegel
+from dev.support.losses import offsets_if_any
 from dev.support.waiting import wait_until
 
 pytestmark = pytest.mark.process
@@ -45,7 +46,7 @@ def test_a_run_that_gets_no_partition_while_records_wait_fails(kafka):
         client.consumer("t", group="g", offset_reset="latest") as other,
     ):
         other.wait_for_assignment(60)
-        wait_until(lambda: client.admin.group_offsets("g"), "the member has committed its start")
+        wait_until(lambda: offsets_if_any(client, "g"), "the member has committed its start")
         assert _run(kafka, *CONSUME, "--exit-at-end") == ("", 0)
         kafka.write("t", b"second")
         assert _run(kafka, *CONSUME, "--exit-at-end") == ("", 1)

@@ -17,7 +17,7 @@ import click
 
 from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.text.plurals import counted
-from pegel_tools.cli.records.consume_limits import Limits, written_ends
+from pegel_tools.cli.records.consume_limits import Limits
 from pegel_tools.cli.records.csv_output import csv_heading
 from pegel_tools.cli.records.garbage import collect_less_often
 from pegel_tools.cli.records.last_records import find_last_records
@@ -308,7 +308,7 @@ async def _note_committed_offsets(
 
     with suppress(PegelError, ValueError):  # the consumer reports these errors
         chosen = parse_topics(topics)
-        committed = await client.admin.group_offsets(group)
+        committed = await client.admin._offsets_if_any(group)
         if any(tp.topic in chosen.names or chosen.match(tp.topic) for tp in committed):
             target = "--to-earliest" if start == "beginning" else "--to-latest"
             echo(
@@ -327,11 +327,11 @@ async def _seek(consumer: Consumer, offset: int | None, timestamp: int | None) -
         return
     starts = await consumer.beginning_offsets()
     if offset >= 0:
-        ends = await written_ends(consumer)
+        ends = await consumer.end_offsets()
         wanted = dict.fromkeys(ends, offset)
         _check_range(offset, starts, ends)
     else:
-        ends = await consumer.end_offsets()
+        ends = await consumer._readable_ends()
         wanted = {tp: end + offset for tp, end in ends.items()}
         with suppress(PegelError):  # printing gets as far as it can, and then meets the same error
             wanted = await find_last_records(consumer, -offset, starts, ends)
@@ -410,7 +410,7 @@ class _Silence:
         with suppress(PegelError):  # the report is no reason to fail after printing everything
             members = (await admin.describe_group(self._group, timeout=self._timeout)).members
             if others := {tp for m in members for tp in m.partitions} - set(consumer.assignment):
-                lags = await admin.group_lag(self._group, timeout=self._timeout)
+                lags = await admin._lag_if_any(self._group, timeout=self._timeout)
                 waiting = sum(p.records or 0 for p in lags if (p.topic, p.partition) in others)
         if not waiting:
             return

@@ -14,14 +14,6 @@ if TYPE_CHECKING:
 _NO_END = 2**63 - 1  # Offsets have 64 bits, also where sys.maxsize has 32.
 
 
-async def written_ends(consumer: Consumer) -> dict[TopicPartition, int]:
-    """Return the ends of the assigned partitions, with the records of open transactions."""
-    from pegel.cluster.list_offsets import LATEST, find_offsets
-
-    cluster, times = consumer._cluster, dict.fromkeys(consumer.assignment, LATEST)
-    return await find_offsets(cluster, times, timeout=cluster.options.request_timeout)
-
-
 class Limits:
     """A number of records, the current end, a time (in milliseconds), and seconds of idleness."""
 
@@ -121,7 +113,7 @@ class Limits:
         """Whether all partitions were read up to ``ends``; missing ones get their current end."""
         assigned = [tp for tp in consumer.assignment if tp not in self._finished]
         if any(tp not in ends for tp in assigned):
-            found = await written_ends(consumer)
+            found = await consumer.end_offsets()
             for tp in assigned:
                 ends.setdefault(tp, found.get(tp, 0))
                 await consumer.position(tp)

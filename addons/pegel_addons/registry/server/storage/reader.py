@@ -75,7 +75,7 @@ class TopicReader:
                 return  # callers that have waited together share one request
             asked_at = self._clock.monotonic()
             consumer = await self._trusted_consumer()
-            await self._read(consumer, (await consumer.end_offsets())[self._partition], asked_at)
+            await self._read(consumer, (await consumer._readable_ends())[self._partition], asked_at)
             self._end_asked_at = asked_at
 
     async def read_to(self, end: int) -> None:
