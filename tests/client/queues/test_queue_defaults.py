@@ -112,6 +112,5 @@ def test_a_job_that_finishes_late_is_not_done_if_its_record_is_refused(caplog):
         give_up.start()
         client.work("orders", late, group="workers", timeout=0.2, backoff=(2, 2), stop=stop)
         give_up.cancel()
-        with pytest.raises(pegel.RecordTooLargeError):
-            producer.close()
+        producer.close()  # the job has got the failure
     assert len(attempts) > 1

@@ -78,7 +78,8 @@ def test_other_calls_read_their_iterables_here_too(client):
     threads = []
     with client.consumer(partitions=partitions()) as consumer:
         consumer.assign(partitions())
-        client.admin.group_offsets("g", partitions())
+        with pytest.raises(pegel.GroupNotFoundError):
+            client.admin.group_offsets("g", partitions())
     assert threads == [threading.current_thread()] * 3
 
 
