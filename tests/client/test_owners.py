@@ -181,7 +181,7 @@ class Ledger:
         if str(error).startswith("out-1:"):  # a helper's record, which goes to whoever flushes
             return
         if isinstance(error, pegel.RecordTooLargeError) and self.value(key) != TOO_LARGE:
-            self.wrong.append(f"{key} has got the failure of another")
+            self.wrong.append(f"{key} has got the failure of another: {error}")
         if not error.may_be_written:
             self.unwritten.add(key)
 
@@ -257,6 +257,8 @@ async def test_tasks_and_jobs_share_a_producer_through_refusals_and_outages(site
                         await asyncio.sleep(0.1)
                 if await site.offsets() == {0: COUNT}:
                     return
+            with suppress(pegel.RecordTooLargeError):  # the next run does not fail for this one
+                await producer.flush()
 
     async def cut_off():
         random = ledger.random("outages")
