@@ -353,12 +353,12 @@ _RESOURCES = {
 }
 
 
+_CODES = {code.value: code for code in ErrorCode}  # several times as fast as ErrorCode(number)
+
+
 def to_error_code(code: int) -> ErrorCode:
     """The enum member for a code from the protocol; newer brokers may send codes unknown here."""
-    try:
-        return ErrorCode(code)
-    except ValueError:
-        return ErrorCode.UNKNOWN_SERVER_ERROR
+    return _CODES.get(code, ErrorCode.UNKNOWN_SERVER_ERROR)
 
 
 def meaning(code: int) -> str:

@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields
 from datetime import datetime
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, SupportsIndex, cast, overload
 
 from pegel.protocol.record_batch import RecordColumns
+from pegel.protocol.record_batch.batch import BatchHeader
 from pegel.protocol.record_batch.fields import RecordFactory, RecordFields
 
 Headers = Sequence[tuple[str, bytes | None]]
@@ -169,6 +171,7 @@ class _OpenRecord(ConsumerRecord[Any, Any]):
     __delattr__ = object.__delattr__
 
 
+@lru_cache(maxsize=1024)  # for a batch of one record, a new factory takes as long as the record
 def record_factory(topic: str, partition: int) -> RecordFactory:
     """Return the factory for the ``ConsumerRecord``s of a partition."""
     return RecordFactory(ConsumerRecord, _OpenRecord, topic, partition)
@@ -213,8 +216,21 @@ class ConsumerBatch(Generic[K, V]):
         """Return a batch of the records from index ``start`` up to, but not including, ``stop``."""
         return ConsumerBatch(self.topic, self.partition, self.columns.part(start, stop))
 
+    def _one(self, at: int) -> ConsumerBatch[K, V]:
+        """As ``part``, for the record at this index."""
+        columns, one = self.columns, _new(_OneRecord)
+        one.topic, one.partition, one._header = self.topic, self.partition, columns.header
+        one._record = record_factory(self.topic, self.partition).make(
+            columns.offsets[at],
+            columns.timestamps[at],
+            columns.keys[at],
+            columns.values[at],
+            columns.headers[at],
+        )
+        return one
+
     def __len__(self) -> int:
-        return len(self.columns)
+        return len(self.columns.offsets)
 
     @overload
     def __getitem__(self, index: SupportsIndex) -> ConsumerRecord[K, V]: ...
@@ -243,3 +259,35 @@ class ConsumerBatch(Generic[K, V]):
 
     def __repr__(self) -> str:
         return f"ConsumerBatch({self.topic}-{self.partition}, {len(self)} records)"
+
+
+class _OneRecord(ConsumerBatch[Any, Any]):
+    """A batch that stores its only record, because columns would take three times as long."""
+
+    __slots__ = ("_header", "_record")
+
+    _header: BatchHeader
+    _record: ConsumerRecord[Any, Any]
+
+    @property
+    def columns(self) -> RecordColumns:  # type: ignore[override]  # nobody assigns to it
+        one = self._record
+        return RecordColumns(
+            self._header, [one.offset], [one.timestamp], [one.key], [one.value], [one.headers]
+        )
+
+    @property
+    def values(self) -> Sequence[Any]:
+        return [self._record.value]
+
+    def __len__(self) -> int:
+        return 1
+
+    def __iter__(self) -> Iterator[ConsumerRecord[Any, Any]]:
+        return iter((self._record,))
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return ConsumerBatch, (self.topic, self.partition, self.columns)
+
+
+_new = object.__new__

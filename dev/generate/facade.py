@@ -56,7 +56,9 @@ FACADES = (
     Facade(
         "sync/consumer.py", "Consumer", "consumer.consumer.Consumer", ("consumer/consumer.py",),
         "Reads records",
-        "import threading\nfrom collections.abc import Iterator\n"
+        "import threading\nfrom collections.abc import Coroutine, Iterator\n"
+        "from threading import get_ident\nfrom typing import Any\n"
+        "from pegel.sync.portal import T\n"
         "from pegel.consumer.reading.cursor import Reader\n"
         "from pegel.sync.forgotten import ConsumerWatch\n"
         "from pegel.sync.reentry import held_check, reentry_error\n",
@@ -222,12 +224,50 @@ BODIES = {
     "Consumer.batches": '''
         def batches(self) -> Iterator[ConsumerBatch[K, V]]:
             DOC
-            loop = Reader()
+            loop, inner = Reader(), self._inner
             try:
-                while (batch := self._portal.call(self._inner._read(None, loop))) is not None:
+                while (batch := self._portal.call(inner._read(None, loop))) is not None:
                     yield batch
+                    while (batch := inner._next_of_run(loop, inner._read_size)) is not None:
+                        yield batch
             finally:
                 loop.has_ended = True
+    ''',
+    "Consumer.next_batch": '''
+        def next_batch(self, timeout: float | None = None) -> ConsumerBatch[K, V] | None:
+            DOC
+            batch = self._prepared(self._inner._read_size)
+            return self._read(self._inner.next_batch(timeout)) if batch is None else batch
+
+        def _prepared(self, size: int) -> ConsumerBatch[K, V] | None:
+            """The next small batch, if this thread's last read has prepared it."""
+            if self._is_held():
+                raise reentry_error()
+            with self._lock:
+                return self._inner._next_of_run(None, size) if self._reader == get_ident() else None
+
+        def _read(self, read: Coroutine[Any, Any, T]) -> T:
+            """Read in the other thread. No thread takes a prepared batch meanwhile."""
+            me = get_ident()
+            try:
+                with self._lock:
+                    self._reads.add(me)
+                    self._reader = 0
+                return self._portal.call(read)
+            finally:
+                with self._lock:
+                    self._reads.discard(me)
+                    self._reader = 0 if self._reads else me
+    ''',
+    "Consumer.next_batches": '''
+        def next_batches(
+            self, timeout: float | None = None, *, max_records: int | None = None
+        ) -> list[ConsumerBatch[K, V]]:
+            DOC
+            size = self._inner._read_size if max_records is None else max_records
+            if size == 1 and (only := self._prepared(1)) is not None:
+                return [only]
+            return self._read(self._inner.next_batches(timeout, max_records=max_records))
     ''',
     "Consumer.__aiter__": '''
         def __iter__(self) -> Iterator[ConsumerRecord[K, V]]:
@@ -368,6 +408,8 @@ BODIES["Consumer.__aexit__"] = BODIES["Queue.__aexit__"] = BODIES["__aexit__"].r
 CONSUMER_ATTRIBUTES = """
         self._lock = threading.RLock()
         self._is_held = held_check(self._lock)
+        self._reads: set[int] = set()  # the threads that wait for a batch
+        self._reader = 0  # the thread that has got the last one, if none waits
         self._watch = ConsumerWatch(portal, inner)"""
 # The asynchronous object behind one that is given.
 UNWRAPPED = {

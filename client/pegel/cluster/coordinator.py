@@ -8,7 +8,6 @@ from enum import IntEnum
 from operator import attrgetter
 from typing import TypeVar
 
-from pegel.cluster.cancelled_tasks import cancelled_request
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.network.pool import CONTROL, Endpoint
 from pegel.errors import (
@@ -181,7 +180,7 @@ class Coordinator:
         answer = pool.ask(
             endpoint, request, response_type, purpose=purpose, timeout=timeout, max_version=newest
         )
-        return await unless(answer, doubt, patience, if_cancelled=cancelled_request)
+        return await unless(answer, doubt, patience)
 
     async def _is_replaced(self, endpoint: Endpoint, timeout: float) -> bool:
         try:

@@ -104,6 +104,7 @@ class Consumer(Generic[K, V]):
         self._subscription = Subscription(options.partition_fetch_bytes)
         self._choice = Choice(cluster, options, self._subscription, topics, partitions)
         self._progress = Progress(self._subscription)
+        self._read_size = options.max_records
         self._keep: Keep = commit_offsets  # for commits by hand, and for automatic ones
         self._opening = Opening(cluster, options)
         self._running: RunningConsumer[K, V] | None = None
@@ -284,6 +285,8 @@ class Consumer(Generic[K, V]):
             max_records = as_int(max_records)
             if type(max_records) is not int or max_records < 1:
                 raise ValueError(f"max_records must be 1 or more, not {max_records!r}")
+        if (max_records or self._read_size) == 1 and (only := self._progress.next_part(BY_HAND, 1)):
+            return [only]
         ends = _deadline(timeout)
         poller = await self._poller(BY_HAND, timeout)
         return [] if poller is None else await poller.next_batches(ends, max_records)
@@ -597,6 +600,8 @@ class Consumer(Generic[K, V]):
             raise
 
     async def _read(self, timeout: float | None, reader: object) -> ConsumerBatch[K, V] | None:
+        if (part := self._progress.next_part(reader, self._read_size)) is not None:
+            return part
         ends = _deadline(timeout)
         poller = await self._poller(reader, timeout)
         return None if poller is None else await poller.next_batch(reader, ends)
@@ -617,6 +622,10 @@ class Consumer(Generic[K, V]):
     def _next_of_batch(self, reader: object = BY_HAND) -> ConsumerRecord[K, V] | None:
         """The next record if that needs no wait, because its batch is already being read."""
         return self._progress.next_record(reader)
+
+    def _next_of_run(self, reader: object, size: int) -> ConsumerBatch[K, V] | None:
+        """The next small batch, if an earlier read has prepared it; for the synchronous client."""
+        return self._progress.next_part(reader, size)
 
     # -- internal: the partitions that the program names
 

@@ -97,6 +97,12 @@ class InterceptedConsumer(Consumer[K, V]):
             self._show(batch)
         return batches
 
+    def _next_of_run(self, reader: object, size: int) -> ConsumerBatch[K, V] | None:
+        batch = super()._next_of_run(reader, size)
+        if batch is not None:
+            self._show(batch)
+        return batch
+
     def _show(self, batch: ConsumerBatch[Any, Any]) -> None:
         for one in self._interceptors:
             try:

@@ -8,7 +8,7 @@ loop's clock.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Generic, cast
@@ -21,17 +21,21 @@ from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.consumer.group.session import GroupSession
 from pegel.consumer.group.standalone import StandaloneGroup
 from pegel.consumer.lifecycle import Lifecycle
+from pegel.consumer.reading.batch_sizing import RUN_SECONDS, Runs
 from pegel.consumer.reading.deserialized import DeserializedBatch, Deserializers
 from pegel.consumer.reading.fetch_buffer import FetchBuffer
-from pegel.consumer.reading.loop_turns import LoopTurns
+from pegel.consumer.reading.loop_turns import LONGEST_TURN, LoopTurns
 from pegel.consumer.reading.progress import BY_HAND, Progress
 from pegel.consumer.subscription import Subscription
 from pegel.errors import PegelError
 from pegel.runtime.clock import Clock
+from pegel.runtime.processes.caller import calling_thread
 from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, K, TopicPartition, V
 
 # The default of ``auto.commit.interval.ms`` in Kafka's own consumer, in seconds.
 _COMMIT_INTERVAL = 5.0
+# Reads of up to so many records are prepared in runs.
+_SMALL_READ = 10
 # Seconds for which a read may wait for a backlog to be fetched, to return ``max_records``.
 _FILL_TIMEOUT = 0.5
 # How a read takes its records out of the buffer.
@@ -59,15 +63,51 @@ class Poller(Generic[K, V]):
         self._fetcher, self._buffer, self._group = fetcher, buffer, group
         self._results, self._deserializers = results, deserializers
         self._batch_size = options.max_records if options.fill_batches else None
-        self._turns = LoopTurns(clock)
+        self._turns, self._runs, self._now = LoopTurns(clock), Runs(), clock.monotonic
+        self._run_timer: asyncio.TimerHandle | None = None
         self._commit_timer: asyncio.TimerHandle | None = None  # while records are read singly
 
-    def next_batch(
-        self, reader: object, ends: float | None
-    ) -> Awaitable[ConsumerBatch[K, V] | None]:
+    async def next_batch(self, reader: object, ends: float | None) -> ConsumerBatch[K, V] | None:
         """Return a batch of one partition; ``None`` at the deadline, or after ``stop``."""
-        take = partial(FetchBuffer.next_batch, records=self._batch_size)
-        return self._poll(reader, ends, take, self._batch_size)
+        size = self._batch_size
+        if size is not None and size <= _SMALL_READ:
+            return await self._first_of_run(reader, ends, size)
+        return await self._poll(reader, ends, partial(FetchBuffer.next_batch, records=size), size)
+
+    async def _first_of_run(
+        self, reader: object, ends: float | None, size: int
+    ) -> ConsumerBatch[K, V] | None:
+        """Return ``size`` records; ``Progress`` may then return the next reads by itself."""
+        run = await self._next_run(reader, ends, size, fills=True)
+        if run is None or len(run) <= size:
+            return run
+        first = self._progress.open_parts(run, size)
+        if self._lifecycle.is_stopped:  # by another thread or a signal, just now
+            self._progress.interrupt()
+        return first
+
+    async def _next_run(
+        self, reader: object, ends: float | None, size: int, *, fills: bool
+    ) -> ConsumerBatch[K, V] | None:
+        self._runs.on_back(self._now())
+        take = partial(FetchBuffer.next_run, size=size, runs=self._runs)
+        run = await self._poll(reader, ends, take, size if fills else None)
+        if run is not None:
+            self._runs.on_taken(now := self._now())
+            is_in_loop = calling_thread.get() is None  # such a reader has to let the event loop run
+            self._progress.expire_at(now + (LONGEST_TURN if is_in_loop else RUN_SECONDS), self._now)
+            if len(run) > size and self._group is not None:
+                # One of the records may take long, and those before it must be committed meanwhile.
+                if self._run_timer is not None:
+                    self._run_timer.cancel()
+                self._run_timer = asyncio.get_running_loop().call_later(
+                    RUN_SECONDS, self._end_run, self._group.offsets
+                )
+        return run
+
+    def _end_run(self, offsets: GroupOffsets) -> None:
+        self._progress.interrupt()
+        offsets.note_processed()
 
     async def next_batches(
         self, ends: float | None, max_records: int | None
@@ -75,6 +115,9 @@ class Poller(Generic[K, V]):
         """Return one batch for each partition that has records."""
         batches: dict[TopicPartition, ConsumerBatch[K, V]] = {}
         records = max_records or self._batch_size
+        if records == 1:
+            only = await self._first_of_run(BY_HAND, ends, 1)
+            return [] if only is None else [only]
 
         def take(buffer: FetchBuffer) -> ConsumerBatch | None:
             return buffer.next_share(records, batches)
@@ -91,8 +134,12 @@ class Poller(Generic[K, V]):
         Raises:
             StopAsyncIteration: ``stop`` was called.
         """
-        take = partial(FetchBuffer.next_batch, records=None, singly=reader is not BY_HAND)
-        batch = await self._poll(reader, None, take)
+        size = self._batch_size
+        if size is not None and size <= _SMALL_READ:
+            batch = await self._next_run(reader, None, size, fills=False)
+        else:
+            take = partial(FetchBuffer.next_batch, records=None, singly=reader is not BY_HAND)
+            batch = await self._poll(reader, None, take)
         if batch is None:
             raise StopAsyncIteration
         if self._commit_timer is None:
@@ -103,8 +150,10 @@ class Poller(Generic[K, V]):
         return record
 
     def close(self) -> None:
-        if self._commit_timer is not None:
-            self._commit_timer.cancel()
+        self._progress.interrupt()
+        for timer in self._commit_timer, self._run_timer:
+            if timer is not None:
+                timer.cancel()
 
     async def _poll(
         self,

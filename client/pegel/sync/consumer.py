@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import (
+    Coroutine,
+    Iterable,
+    Iterator,
+    Mapping,
+)
 from datetime import datetime
+from threading import get_ident
 from types import TracebackType
-from typing import Generic
+from typing import Any, Generic
 
 from pegel.arguments.checks import created_by
 from pegel.consumer.consumer import Consumer as AsyncConsumer
 from pegel.consumer.reading.cursor import Reader
 from pegel.sync.forgotten import ConsumerWatch
 from pegel.sync.iterables import collected
-from pegel.sync.portal import Portal
+from pegel.sync.portal import Portal, T
 from pegel.sync.reentry import held_check, reentry_error
 from pegel.types import (
     CommittedOffset,
@@ -40,6 +46,8 @@ class Consumer(Generic[K, V]):
         self._portal, self._inner = portal, inner
         self._lock = threading.RLock()
         self._is_held = held_check(self._lock)
+        self._reads: set[int] = set()  # the threads that wait for a batch
+        self._reader = 0  # the thread that has got the last one, if none waits
         self._watch = ConsumerWatch(portal, inner)
 
     def __enter__(self) -> Consumer[K, V]:
@@ -156,10 +164,12 @@ class Consumer(Generic[K, V]):
         A batch counts as processed when the loop asks for the next one. A new loop starts with the
         batch that an earlier one did not finish. To wait for a limited time, use ``next_batch``.
         """
-        loop = Reader()
+        loop, inner = Reader(), self._inner
         try:
-            while (batch := self._portal.call(self._inner._read(None, loop))) is not None:
+            while (batch := self._portal.call(inner._read(None, loop))) is not None:
                 yield batch
+                while (batch := inner._next_of_run(loop, inner._read_size)) is not None:
+                    yield batch
         finally:
             loop.has_ended = True
 
@@ -180,7 +190,28 @@ class Consumer(Generic[K, V]):
             PegelError: a record that this reader has sent without waiting has failed. Automatic
                 commits resume if you read on.
         """
-        return self._portal.call(self._inner.next_batch(timeout))
+        batch = self._prepared(self._inner._read_size)
+        return self._read(self._inner.next_batch(timeout)) if batch is None else batch
+
+    def _prepared(self, size: int) -> ConsumerBatch[K, V] | None:
+        """The next small batch, if this thread's last read has prepared it."""
+        if self._is_held():
+            raise reentry_error()
+        with self._lock:
+            return self._inner._next_of_run(None, size) if self._reader == get_ident() else None
+
+    def _read(self, read: Coroutine[Any, Any, T]) -> T:
+        """Read in the other thread. No thread takes a prepared batch meanwhile."""
+        me = get_ident()
+        try:
+            with self._lock:
+                self._reads.add(me)
+                self._reader = 0
+            return self._portal.call(read)
+        finally:
+            with self._lock:
+                self._reads.discard(me)
+                self._reader = 0 if self._reads else me
 
     def next_batches(
         self, timeout: float | None = None, *, max_records: int | None = None
@@ -199,7 +230,10 @@ class Consumer(Generic[K, V]):
         Raises:
             PegelError: as ``next_batch``. ValueError: ``max_records`` is not 1 or more.
         """
-        return self._portal.call(self._inner.next_batches(timeout, max_records=max_records))
+        size = self._inner._read_size if max_records is None else max_records
+        if size == 1 and (only := self._prepared(1)) is not None:
+            return [only]
+        return self._read(self._inner.next_batches(timeout, max_records=max_records))
 
     def commit(self, offsets: Offsets | None = None, *, timeout: float | None = None) -> None:
         """Commit the consumer's position, or the given offsets (of the next records to read).

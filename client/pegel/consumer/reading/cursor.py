@@ -13,7 +13,7 @@ from pegel.types import TopicPartition
 
 
 class Cursor:
-    """How far a reader has got in one batch, which it has as a whole or takes record by record.
+    """How far a reader has got in one batch, which it has as a whole or takes in steps.
 
     As an iterator, it ends with the batch, after a seek, and when it is interrupted.
 
@@ -22,13 +22,33 @@ class Cursor:
         reached: everything before this offset has been returned.
     """
 
-    __slots__ = ("_end", "_generation", "_records", "_state", "finished", "reached")
+    __slots__ = (
+        "_batch",
+        "_end",
+        "_generation",
+        "_next",
+        "_now",
+        "_records",
+        "_size",
+        "_state",
+        "_until",
+        "finished",
+        "reached",
+    )
 
     def __init__(self, state: PartitionState, first: int, end: int) -> None:
         """``first``: the batch's first offset. ``end``: the offset at which reading continues."""
         self._state, self._generation = state, state.generation
         self.finished, self.reached, self._end = first, end, end
         self._records: Iterator[RecordFields] | None = None
+        self._batch: Any = None  # if it is taken in parts of ``_size`` records
+        self._next = self._size = 0
+        self._now: Callable[[], float] | None = None
+        self._until = 0.0
+
+    def expire_at(self, until: float, now: Callable[[], float]) -> None:
+        """Return no more records once ``now`` says that this time has come."""
+        self._until, self._now = until, now
 
     @property
     def holds(self) -> bool:
@@ -43,9 +63,29 @@ class Cursor:
         self._records = records
         return first
 
+    def open_parts(self, batch: Any, size: int) -> Any:
+        """Take the batch in parts of ``size`` records; returns the first one."""
+        self._batch, self._size, self._next = batch, size, size
+        self.reached = batch.offsets[size]
+        return batch.part(0, size)
+
+    def take_part(self, size: int) -> Any:
+        """As ``take``, for the next part, if the parts have this size."""
+        batch, start, now = self._batch, self._next, self._now
+        if batch is None or size != self._size or self._state.generation != self._generation:
+            return None
+        offsets: list[int] = batch.columns.offsets
+        if start >= len(offsets) or (now is not None and now() >= self._until):
+            return None
+        stop = start + size
+        part = batch._one(start) if size == 1 else batch.part(start, stop)
+        reached = offsets[stop] if stop < len(offsets) else self._end
+        self.finished, self.reached, self._next = self.reached, reached, stop
+        return part
+
     def interrupt(self) -> None:
         """Return no more records."""
-        self._records = None
+        self._records = self._batch = None
 
     def take(self) -> Any:
         """The next record, which means that the last one has been processed; or ``None``."""
@@ -53,7 +93,10 @@ class Cursor:
         if records is None:
             return None
         try:
-            if self._state.generation != self._generation:
+            now = self._now
+            if self._state.generation != self._generation or (
+                now is not None and now() >= self._until
+            ):
                 self._records = None
                 return None
             for record in records:

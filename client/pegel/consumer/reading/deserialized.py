@@ -135,6 +135,9 @@ class DeserializedBatch(ConsumerBatch[K, V]):
     def part(self, start: int, stop: int | None = None) -> ConsumerBatch[K, V]:
         return DeserializedBatch(super().part(start, stop), self._deserializers)
 
+    def _one(self, at: int) -> ConsumerBatch[K, V]:
+        return self.part(at, at + 1)
+
     def __iter__(self) -> Iterator[ConsumerRecord[K, V]]:
         keys = self._converted("key", self.columns.keys, self._deserializers.key)
         values = self._converted("value", self.columns.values, self._deserializers.value)

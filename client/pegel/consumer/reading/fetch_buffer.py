@@ -16,7 +16,7 @@ from typing import NamedTuple
 from pegel.config import ConsumerOptions
 from pegel.consumer.fetching.completed_fetch import JOINED_BYTES, CompletedFetch
 from pegel.consumer.fetching.fetcher import Fetcher
-from pegel.consumer.reading.batch_sizing import SHORTEST_RUN, BatchSizer, Shares
+from pegel.consumer.reading.batch_sizing import SHORTEST_RUN, BatchSizer, Runs, Shares
 from pegel.consumer.subscription import PartitionState
 from pegel.errors import CorruptResponseError
 from pegel.metrics.clients import ConsumerStats
@@ -102,6 +102,17 @@ class FetchBuffer:
         if batch is not None:
             self._sizer.on_taken(len(batch), self._clock.monotonic())
         return batch
+
+    def next_run(self, size: int, runs: Runs) -> ConsumerBatch | None:
+        """As ``next_batch``, with the records for one or more reads of this size."""
+
+        def length(tp: TopicPartition) -> tuple[int, int]:
+            rests = self._rests.get(tp)
+            waiting = len(rests[-1].batch) if rests else self._fetcher.ready.first().state.readable
+            records = runs.length(size, waiting)
+            return records, records
+
+        return self._take(length, (), is_exact=True)
 
     def next_share(
         self, records: int | None, served: Collection[TopicPartition]
@@ -214,11 +225,11 @@ class FetchBuffer:
             if state.fetch_generation != generation:
                 del self._rests[tp]
             elif not state.paused and tp not in served:
+                most, _ = size(tp)
                 rests.pop()
                 if not rests:
                     del self._rests[tp]
                 state.position = end
-                most, _ = size(tp)
                 if len(batch) <= most:
                     return batch
                 self.put_back(state, batch.part(most, len(batch)))

@@ -7,7 +7,7 @@ import asyncio
 from pegel.runtime.clock import Clock
 
 # A reader that has kept the event loop for so many seconds yields for one iteration.
-_LONGEST_TURN = 0.005
+LONGEST_TURN = 0.005
 # A request takes many iterations. If the reader's turns are this long, a commit or a rebalance
 # would take seconds, so the reader pauses for a share of its turn instead.
 _SLOW_TURN, _PAUSE_SHARE, _LONGEST_PAUSE = 0.05, 0.02, 0.02
@@ -29,7 +29,7 @@ class LoopTurns:
     def pause(self) -> float | None:
         """Return the seconds to sleep before the next batch, or ``None`` to go on."""
         turn = 0.0 if self._began is None else self._clock.monotonic() - self._began
-        if turn < _LONGEST_TURN:
+        if turn < LONGEST_TURN:
             return None
         return 0.0 if turn < _SLOW_TURN else min(turn * _PAUSE_SHARE, _LONGEST_PAUSE)
 

@@ -8,7 +8,7 @@ returned again.
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from pegel.consumer.fetching.completed_fetch import columns_from
@@ -119,6 +119,19 @@ class Progress:
     def next_record(self, reader: object) -> ConsumerRecord[Any, Any] | None:
         """The next record of an open batch; ``None``: none left, another reader's, or a seek."""
         return self._at.take() if reader is self._reader else None
+
+    def open_parts(self, batch: ConsumerBatch[Any, Any], size: int) -> ConsumerBatch[Any, Any]:
+        """Read the batch just returned in parts of ``size`` records; returns the first one."""
+        first: ConsumerBatch[Any, Any] = self._at.open_parts(batch, size)
+        return first
+
+    def next_part(self, reader: object, size: int) -> ConsumerBatch[Any, Any] | None:
+        """As ``next_record``, for a batch that is read in parts."""
+        return self._at.take_part(size) if reader is self._reader else None
+
+    def expire_at(self, until: float, now: Callable[[], float]) -> None:
+        """From this time on, the rest of the batch just returned needs a new read."""
+        self._at.expire_at(until, now)
 
     def _singly(self, batch: ConsumerBatch[Any, Any]) -> Iterator[ConsumerRecord[Any, Any]]:
         return iter(batch)

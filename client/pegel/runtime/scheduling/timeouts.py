@@ -79,30 +79,43 @@ def expire_in(limit: asyncio.Timeout, seconds: float) -> None:
 
 
 async def unless(
-    work: Coroutine[Any, Any, T],
-    doubt: Callable[[], Coroutine[Any, Any, None]],
-    every: float,
-    *,
-    if_cancelled: Callable[[], BaseException] = asyncio.CancelledError,
+    work: Coroutine[Any, Any, T], doubt: Callable[[], Coroutine[Any, Any, None]], every: float
 ) -> T:
     """The result of ``work``, unless there is a reason to stop waiting for it.
 
+    Work that ends quickly costs only a timer: a task for it would take longer than a request.
+
     Args:
         doubt: called every ``every`` seconds; if it raises, the work is cancelled.
-        if_cancelled: returns the error to raise if other code cancels the work, but not the caller.
     """
-    task = asyncio.get_running_loop().create_task(work)
-    task.add_done_callback(retrieve)
+    loop, limit = asyncio.get_running_loop(), time_limit(None)
+    doubting: asyncio.Task[Exception] | None = None
+
+    async def find_reason() -> Exception:
+        while True:
+            try:
+                await doubt()
+            except Exception as reason:
+                expire_in(limit, 0)
+                return reason
+            await asyncio.sleep(every)
+
+    def start() -> None:
+        nonlocal doubting
+        doubting = loop.create_task(find_reason())
+
+    timer = loop.call_later(every, start)
     try:
-        while not (await asyncio.wait([task], timeout=every))[0]:
-            await doubt()
-        if task.cancelled():
-            raise if_cancelled()
-        return task.result()
+        async with limit:
+            return await work
+    except TimeoutError:
+        if doubting is not None and limit.expired():
+            raise doubting.result() from None
+        raise
     finally:
-        if not task.done():
-            task.cancel()
-            await asyncio.wait([task])
+        timer.cancel()
+        if doubting is not None:
+            doubting.cancel()
 
 
 def shielded(work: asyncio.Future[T]) -> asyncio.Future[T]:
