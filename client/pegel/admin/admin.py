@@ -180,7 +180,7 @@ class Admin(
                 for p, b in sorted((assignment or {}).items())
             ],
             configs=[
-                CreatableTopicConfig(name=k, value=config_text(k, v))
+                CreatableTopicConfig(name=k, value=_checked_text(k, v))
                 for k, v in (config or {}).items()
             ],
         )
@@ -363,7 +363,7 @@ class Admin(
             AlterableConfig(
                 name=key,
                 config_operation=_DELETE if value is None else _SET,
-                value=None if value is None else config_text(key, value),
+                value=None if value is None else _checked_text(key, value),
             )
             for key, value in changes.items()
         ]
@@ -661,17 +661,22 @@ def _whose(kind: ConfigResourceType, name: str) -> str:
     return f"{what} {name!r}" if name else f"all {what}s"
 
 
-def config_text(key: str, value: str | float | bool) -> str:
-    """A config value as brokers write it. Raises ValueError: a number seems to be seconds."""
+def config_text(value: str | float | bool) -> str:
+    """A config value as brokers write it."""
     if isinstance(value, bool):
         return "true" if value else "false"
+    return str(value)
+
+
+def _checked_text(key: str, value: str | float | bool) -> str:
+    """As ``config_text``. Raises ValueError if a number for a retention seems to be in seconds."""
     whole = str(value).removesuffix(".0")
     if not isinstance(value, str) and is_retention_in_seconds(key, whole):
         raise ValueError(
             f"{key}={value} would delete records after {span(int(whole) / 1000)}: if you mean "
             f'seconds, pass {whole}000; if you mean milliseconds, pass the text "{whole}"'
         )
-    return str(value)
+    return config_text(value)
 
 
 def _source(number: int) -> ConfigSource:

@@ -40,7 +40,7 @@ async def shown_and_done(change, given):
     for made in admin.method_calls:
         assert made.kwargs.pop("timeout") == changes.TIMEOUT
         if not made.kwargs.pop("validate_only", False) and not made[0].startswith(
-            ("describe", "group", "topic_settings")
+            ("describe", "_lag", "_offsets", "topic_settings")
         ):
             done.append(made)
     return [(before, after) for _, before, after in result["lines"]], done
