@@ -24,7 +24,13 @@ from typing import Any
 from dev.fuzz import key_table
 from kernel_build import compile_kernel, find_compiler
 from pegel.protocol.record_batch.batch import HEADER_SIZE, BatchHeader, read_header, write_header
-from pegel.protocol.record_batch.kernel import DETAILS, GAPS, UNLIMITED, reference
+from pegel.protocol.record_batch.kernel import (
+    DETAILS,
+    GAPS,
+    UNLIMITED,
+    producing_reference,
+    reference,
+)
 from pegel.protocol.record_batch.varint import encode as varint
 
 SANITIZERS = ("-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-g")
@@ -155,9 +161,32 @@ def outcome(function: Callable[..., Any], data: Any, *arguments: Any) -> tuple[A
     return result and [field for field in result if field is not data], own
 
 
+def _compare_producing(kernel: ModuleType, seed: int) -> None:
+    random = Random(seed)
+    count = random.choice((1, 2, 5, 70))
+
+    def fields() -> list[bytes | None]:
+        sizes = random.choices((-1, *range(9), 63, 64, 200, 9_000), k=count)
+        return [None if size < 0 else random.randbytes(size) for size in sizes]
+
+    keys, headers = fields(), [field or b"\0" for field in fields()]
+    times = random.choices((-1, 0, 63, 64, 1_700_000_000_000, 2**62), k=count)
+    lines = [bytes(random.choices(b"ab:", k=random.randrange(6))) for _ in range(count)]
+    for name, arguments in (
+        ("cut_lines", (lines, random.choice((b":", b"::", b"ab:")))),
+        ("pair_sizes", (fields(), random.choice((keys, None)), 21)),
+        ("group_indexes", (random.choices((None, 0, 1, 300), k=count), random.randrange(999))),
+        ("join_records", (fields(), keys, headers, times)),
+        ("murmur2_partitions", (keys, random.choice((1, 12, 2**31 - 1)))),
+    ):
+        expected = getattr(producing_reference, name)(*arguments)
+        assert getattr(kernel, name)(*arguments) == expected, f"seed {seed}: {name}"
+
+
 def compare(kernel: ModuleType, seed: int) -> None:
     """Raise AssertionError if the kernel and the reference differ for this seed."""
     key_table.compare(kernel, seed)
+    _compare_producing(kernel, seed)
     for name, (data, *arguments) in calls(seed):
         # Bytes are followed by a zero, so a sanitizer would miss a read just beyond their end.
         exact = (ctypes.c_char * len(data)).from_buffer_copy(data)

@@ -104,6 +104,8 @@ class RecordAppender:
         self, keys: Sequence[bytes | None], count: int
     ) -> Mapping[int | None, Sequence[int]]:
         """As ``by_key``, with pauses."""
+        if len(keys) <= AT_ONCE:
+            return self.by_key(keys, count)
         groups: dict[int | None, Any] = defaultdict(partial(array, "q"))
         for start in range(0, len(keys), AT_ONCE):
             some = await pause_before(start)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from itertools import repeat
 from operator import add
 from typing import Any, TypeVar, cast
 
@@ -17,6 +16,7 @@ from pegel.config import MAX_BATCH_BYTES
 from pegel.errors import RecordTooLargeError
 from pegel.producer.batch import RECORD_OVERHEAD
 from pegel.producer.headers import HEADER_OVERHEAD, usual_size, usual_sizes
+from pegel.protocol.record_batch.kernel import pair_sizes
 from pegel.text.parsing.times import LIKE_SECONDS, to_milliseconds
 from pegel.text.plurals import no_partition
 from pegel.types import Headers, check_partition_number
@@ -155,12 +155,7 @@ def record_sizes(
     Raises:
         RecordTooLargeError: a record that does not fit in any request.
     """
-    given = repeat(b"") if keys is None else keys
-    try:  # looking for ``None`` first would take half as long again
-        sizes = [RECORD_OVERHEAD + len(v) + len(k) for v, k in zip(values, given, strict=False)]  # type: ignore[arg-type]
-    except TypeError:
-        pairs = zip(values, given, strict=False)
-        sizes = [RECORD_OVERHEAD + len(value or b"") + len(key or b"") for value, key in pairs]
+    sizes = pair_sizes(list(values), None if keys is None else list(keys), RECORD_OVERHEAD)
     if header_sizes:
         sizes = list(map(add, sizes, header_sizes))
     largest = max(sizes)

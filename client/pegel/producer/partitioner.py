@@ -7,13 +7,13 @@ write a key to the same partition. This module is pure.
 from __future__ import annotations
 
 import random
-import struct
 from collections import deque
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 from zlib import crc32
 
 from pegel.arguments.integers import as_int
+from pegel.protocol.record_batch.kernel import group_indexes, murmur2_partitions
 
 if TYPE_CHECKING:  # an ``int`` for Python; compiled, it is a machine word
     from mypy_extensions import i64
@@ -24,8 +24,6 @@ _MASK: Final = 0xFFFFFFFF
 # Keys whose hash is cached: hashing in Python takes microseconds, and keys repeat.
 _REMEMBERED_KEYS: Final = 16384
 STAY = 0.01
-# Up to this many keys of the same length are hashed one by one.
-_FEW = 4
 
 
 def murmur2(data: bytes) -> int:
@@ -45,36 +43,6 @@ def murmur2(data: bytes) -> int:
         h = (h ^ k) * _M & _MASK
     h = (h ^ (h >> 13)) * _M & _MASK
     return h ^ (h >> 15)
-
-
-def murmur2_of_many(keys: Sequence[bytes]) -> tuple[int, ...]:
-    """``murmur2`` of keys that all have the same length, at a tenth of the cost.
-
-    Computes all hashes at once, in one large integer with 64 bits for each: the product of two
-    32-bit numbers never reaches its neighbour.
-    """
-    count, length, joined = len(keys), len(keys[0]), b"".join(keys)
-    ones = int.from_bytes((b"\x01" + bytes(7)) * count, "little")
-    mask = ones * _MASK
-
-    def column(start: int, end: int) -> int:
-        """Return the bytes from ``start`` to ``end`` of each key, as little-endian numbers."""
-        lanes = bytearray(8 * count)
-        for i in range(start, end):
-            lanes[i - start :: 8] = joined[i::length]
-        return int.from_bytes(lanes, "little")
-
-    h = ones * ((_SEED ^ length) & _MASK)
-    whole = length & ~3
-    for i in range(0, whole, 4):
-        k = column(i, i + 4) * _M & mask
-        k = (k ^ (k >> 24 & mask)) * _M & mask
-        h = (h * _M & mask) ^ k
-    if whole != length:
-        h = (h ^ column(whole, length)) * _M & mask
-    h = (h ^ (h >> 13 & mask)) * _M & mask
-    h ^= h >> 15 & mask
-    return struct.unpack(f"<{count}Q", h.to_bytes(8 * count, "little"))
 
 
 class KeyPartitioner:
@@ -121,32 +89,12 @@ class Murmur2Partitioner(KeyPartitioner):
         return hashed % partitions
 
     def partitions(self, keys: Sequence[bytes | None], partitions: int) -> list[int | None]:
-        hashes = self._hashes
-        distinct = set(keys)
-        if len(hashes) + len(distinct) > _REMEMBERED_KEYS:
-            hashes.clear()
-        by_length: dict[int, list[bytes]] = {}
-        for key in distinct:
-            if key is not None and key not in hashes:
-                by_length.setdefault(len(key), []).append(key)
-        for alike in by_length.values():
-            found = murmur2_of_many(alike) if len(alike) > _FEW else map(murmur2, alike)
-            hashes.update(zip(alike, [n & 0x7FFFFFFF for n in found], strict=True))
-        chosen = [None if key is None else hashes[key] % partitions for key in keys]
-        if len(hashes) > _REMEMBERED_KEYS:
-            hashes.clear()
-        return chosen
+        return murmur2_partitions(list(keys), partitions)
 
 
 def grouped(targets: Sequence[int | None], first: int = 0) -> dict[int | None, list[int]]:
     """The indexes of the records, from ``first`` on, for each partition, or for any (``None``)."""
-    groups: dict[int | None, list[int]] = {}
-    for i, target in enumerate(targets, first):
-        try:
-            groups[target].append(i)
-        except KeyError:
-            groups[target] = [i]
-    return groups
+    return group_indexes(list(targets), first)
 
 
 def _crc32(key: bytes, partitions: int) -> int | None:

@@ -14,8 +14,8 @@ from pegel.producer.partitioner import (
     StickyPartitioner,
     key_partitioner,
     murmur2,
-    murmur2_of_many,
 )
+from pegel.protocol.record_batch.kernel import murmur2_partitions, producing_reference
 
 # From Apache Kafka's own UtilsTest, as signed numbers.
 VECTORS = {
@@ -43,7 +43,9 @@ def test_murmur2_as_another_client_computes_it() -> None:
 @pytest.mark.parametrize("length", range(20))
 def test_many_hashes_at_once_are_the_same(length: int) -> None:
     keys = [random.Random(i).randbytes(length) for i in range(50)] + [b"\xff" * length]
-    assert list(murmur2_of_many(keys)) == [murmur2(key) for key in keys]
+    expected = [(murmur2(key) & 0x7FFFFFFF) % 2**31 for key in keys]
+    assert murmur2_partitions(keys, 2**31) == expected
+    assert producing_reference.murmur2_partitions(keys, 2**31) == expected
 
 
 def test_partitions_of_many_keys() -> None:

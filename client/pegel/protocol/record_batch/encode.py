@@ -1,13 +1,11 @@
 """Encodes many records into one batch.
 
-One loop collects the pieces of all records, with their numbers looked up in a table, and ``join``
-copies them. Values of the same size need even less: they are joined by the bytes between them, and
-the numbers are then written across all records at once.
+The kernel joins records of any form. Values of the same size are quick without it too: they are
+joined by the bytes between them, and the numbers are then written across all records at once.
 """
 
 from __future__ import annotations
 
-import functools
 import struct
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
@@ -16,7 +14,8 @@ from typing import Final, NamedTuple
 
 from pegel.protocol.record_batch.batch import HEADER_SIZE, LENGTH_OVERHEAD, MAGIC
 from pegel.protocol.record_batch.compression import Codec, compress
-from pegel.protocol.record_batch.varint import TABLE_SIZE, VARINTS
+from pegel.protocol.record_batch.kernel import join_records
+from pegel.protocol.record_batch.varint import TABLE_SIZE, VARINTS, offset_deltas, small_varints
 from pegel.runtime.checksum import crc32c
 
 Headers = Sequence[tuple[str, bytes | None]]
@@ -29,18 +28,10 @@ _NO_HEADER: Final = bytes(HEADER_SIZE)
 # The length of a key or value that is null, and the headers of a record that has none.
 _NULL: Final = b"\x01"
 _NONE: Final = b"\x00"
-# A join takes 80 bytes for each piece; so many fit into the processor's cache.
-_JOINED_AT_ONCE: Final = 400
 # With this many records per timestamp, it is faster to search for them together than one by one.
 _RUN = 16
 # Offset deltas below these limits take one, two, three … bytes.
 _WIDTH_ENDS = (1 << 6, 1 << 13, 1 << 20, 1 << 27, 1 << 34)
-
-
-@functools.cache
-def _small() -> list[bytes]:
-    """The encodings of the numbers from 0 on; computed for the first batch, not on import."""
-    return [VARINTS[i] for i in range(TABLE_SIZE)]
 
 
 def encode_batch(
@@ -89,7 +80,7 @@ def encode_batch(
     elif keys is None and headers is None and rising and _are_alike(values):
         batch = _join_alike(values, _stretches(count, times))  # type: ignore[arg-type]
     else:
-        batch = _join_any(
+        batch = join_records(
             list(values),
             [None] * count if keys is None else list(keys),
             [_NONE] * count if headers is None else _encode_headers(headers),
@@ -131,50 +122,8 @@ def _join_one(value: bytes | None, key: bytes | None) -> bytearray:
     )
 
 
-def _join_any(
-    values: list[bytes | None], keys: list[bytes | None], headers: list[bytes], times: list[int]
-) -> bytearray:
-    """Records of any form, with their headers already encoded."""
-    small, known = _small(), TABLE_SIZE
-    batch = bytearray(HEADER_SIZE)  # inserting the header later would copy everything
-    pieces: list[bytes] = []
-    base_time = last_time = times[0]
-    stamp = b"\x00\x00"  # attributes and timestamp delta
-    offsets = _offset_deltas(0, len(values))
-    for offset, time, key, value, tail in zip(offsets, times, keys, values, headers):  # noqa: B905
-        if time != last_time:
-            last_time, stamp = time, b"\x00" + VARINTS[time - base_time]
-        if key is None:
-            key_length, key_size = _NULL, 0
-        else:
-            key_size = len(key)
-            key_length = small[key_size] if key_size < known else VARINTS[key_size]
-        if value is None:
-            value_length, value_size = _NULL, 0
-        else:
-            value_size = len(value)
-            value_length = small[value_size] if value_size < known else VARINTS[value_size]
-        size = len(stamp) + len(offset) + len(key_length) + len(value_length) + len(tail)
-        size += key_size + value_size
-        pieces.append(small[size] if size < known else VARINTS[size])
-        pieces.append(stamp)
-        pieces.append(offset)
-        pieces.append(key_length)
-        if key is not None:
-            pieces.append(key)
-        pieces.append(value_length)
-        if value is not None:
-            pieces.append(value)
-        pieces.append(tail)
-        if len(pieces) > _JOINED_AT_ONCE:
-            batch += b"".join(pieces)
-            pieces = []
-    batch += b"".join(pieces)
-    return batch
-
-
 def _encode_headers(column: Sequence[Headers]) -> list[bytes]:
-    small, known = _small(), TABLE_SIZE
+    small, known = small_varints(), TABLE_SIZE
     found: list[bytes] = []
     last: object = None
     encoded = _NONE
@@ -198,10 +147,6 @@ def _encode_headers(column: Sequence[Headers]) -> list[bytes]:
         last, encoded = headers, b"".join(pieces)
         found.append(encoded)
     return found
-
-
-def _offset_deltas(start: int, end: int) -> list[bytes]:
-    return _small()[start:end] + [VARINTS[i] for i in range(max(start, TABLE_SIZE), end)]
 
 
 def _are_alike(values: Sequence[bytes | None]) -> bool:
@@ -242,7 +187,7 @@ def _stretches(count: int, times: Sequence[int] | None) -> list[_Stretch]:
             start,
             end,
             () if times is None else _rising_deltas(times[start:end], times[0]),
-            _offset_deltas(start, end),
+            offset_deltas(start, end),
         )
         for start, end in pairwise(sorted(ends))
     ]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+
 # Most lengths and deltas in a batch are smaller, so they can be looked up.
 TABLE_SIZE = 16_384
 
@@ -34,6 +36,17 @@ class VarintTable(dict[int, bytes]):
 
 
 VARINTS = VarintTable({-1: encode(-1)})
+
+
+@functools.cache
+def small_varints() -> list[bytes]:
+    """The encodings of the numbers from 0 on; computed for the first batch, not on import."""
+    return [VARINTS[i] for i in range(TABLE_SIZE)]
+
+
+def offset_deltas(start: int, end: int) -> list[bytes]:
+    """The encodings of the numbers from ``start`` up to, but not including, ``end``."""
+    return small_varints()[start:end] + [VARINTS[i] for i in range(max(start, TABLE_SIZE), end)]
 
 
 def decode(buffer: bytes | bytearray | memoryview, position: int) -> tuple[int, int]:
