@@ -22,7 +22,7 @@ from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.config.server_properties import node_config
 from pegel_broker.network.authentication import read_users
 from pegel_broker.node.server_command import read_config
-from pegel_tools.cli.records.input_lines import InputLines
+from pegel_tools.cli.records.input_lines import InputLines, Reading
 from pegel_tools.cli.shared.login import read_password
 
 CONFIG = """# A node
@@ -66,7 +66,7 @@ def _read(kind: str, path: Path) -> object:
 async def _records(path: Path, split: Split) -> object:
     fd = os.open(path, os.O_RDONLY)
     try:
-        lines, found = InputLines(fd, None), []
+        lines, found = InputLines(fd, Reading()), []
         while chunk := await lines.next():
             columns = split(chunk, 0)
             headers = columns.headers or [()] * len(columns.values)

@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from pegel.errors import PegelError
+from pegel.protocol.record_batch.kernel import cut_lines
 from pegel.text.parsing.times import parse_date, to_milliseconds
 from pegel.text.parsing.typed_json import Typed, elements, members
 
@@ -74,17 +75,14 @@ class PlainLines:
     def __call__(self, lines: list[bytes], before: int) -> Columns:
         if self._separator is None:
             return Columns(list(lines), None, self._same_headers(len(lines)))
-        keys: list[bytes | None] = []
-        values: list[bytes | None] = []
-        for number, line in enumerate(lines, before + 1):
-            key, found, value = line.partition(self._separator)
-            if not found:
-                if not line or line.isspace():
-                    continue
-                separator = self._separator.decode()
-                raise WrongLineError(number, f"has no {separator!r} between key and value")
-            keys.append(key)
-            values.append(value)
+        keys, values, lacking = cut_lines(lines, self._separator)
+        if lacking:
+            for number, (line, key) in enumerate(zip(lines, keys, strict=True), before + 1):
+                if key is None and line.strip():
+                    why = f"has no {self._separator.decode()!r} between key and value"
+                    raise WrongLineError(number, why)
+            keys = [key for key in keys if key is not None]
+            values = [value for value in values if value is not None]
         return Columns(values, keys, self._same_headers(len(values)))
 
     def _same_headers(self, count: int) -> list[Headers] | None:
@@ -174,6 +172,8 @@ def _record(text: str) -> dict[str, object]:
     Python's parser is several times as fast as ``members``, but loses how numbers were typed: a
     line is parsed with ``members`` only if it contains some that are to be written.
     """
+    if text.lstrip().startswith("["):
+        members(text)  # This refuses an array without parsing it, which would take much memory.
     try:
         record = _once(json.loads(text, object_pairs_hook=list))
         written = [record.get("value"), record.get("key")]

@@ -75,7 +75,7 @@ class Utf8Stream:
                 self._first = data  # more data is needed to decide
                 return b""
             self._begun = True
-            self._decoder, data = _found_out(data, self._encoding)
+            self._decoder, data = _decoder_for(data, self._encoding)
         return data if self._decoder is None else self._decoder.decode(data, at_end).encode()
 
 
@@ -83,7 +83,7 @@ def _decoder(encoding: str) -> codecs.IncrementalDecoder:
     return codecs.getincrementaldecoder(encoding)()
 
 
-def _found_out(data: bytes, said: str | None) -> tuple[codecs.IncrementalDecoder | None, bytes]:
+def _decoder_for(data: bytes, said: str | None) -> tuple[codecs.IncrementalDecoder | None, bytes]:
     """The decoder for text with this beginning, and the data to pass to it."""
     marked = next((encoding for mark, encoding in _MARKS if data.startswith(mark)), None)
     if said is not None:
@@ -93,7 +93,4 @@ def _found_out(data: bytes, said: str | None) -> tuple[codecs.IncrementalDecoder
         return _decoder(marked if marked and unicode else said), data
     if marked == "utf-8-sig":
         return None, data[len(codecs.BOM_UTF8) :]
-    if marked is not None:
-        # Binary lines can start with the same bytes; they end with one byte, UTF-16 lines with two.
-        return (_decoder(marked), data) if b"\n" not in data or b"\0" in data else (None, data)
-    return None, data
+    return None if marked is None else _decoder(marked), data

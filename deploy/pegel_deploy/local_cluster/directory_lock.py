@@ -38,7 +38,7 @@ def claim(directory: Path) -> Lock:
             f"node that has stopped, use `pegel server --config {quoted}/node-N/server.properties`"
         ) from None
     deadline = time.monotonic() + NODES_WAIT
-    while running := _running(directory):
+    while running := running_nodes(directory):
         if time.monotonic() > deadline:
             lock.close()
             raise click.ClickException(_who_runs(directory, running))
@@ -63,7 +63,7 @@ def runs(directory: Path, controllers: Iterable[int]) -> bool:
     return any(holder(path) is not None for path in (directory / FILE, *locks))
 
 
-def _running(directory: Path) -> dict[str, int]:
+def running_nodes(directory: Path) -> dict[str, int]:
     """The process of each running node, by name."""
     found = {path.parent.name: holder(path) for path in sorted(directory.glob(NODE_LOCKS))}
     return {name: pid for name, pid in found.items() if pid is not None}

@@ -1,22 +1,34 @@
-"""``pegel down``: asks the ``pegel up`` of a data directory to stop.
+"""``pegel down``: stops the ``pegel up`` of a data directory, and every other node there.
 
-No signal is sent: the process id in a file may be stale, or be that of another container or host.
-This command holds a lock instead, which ``pegel up`` checks. So a request ends with the command,
-and cannot stop a later start.
+The process id in a file may be stale, or be that of another container or host. So ``pegel up`` gets
+no signal: this command holds a lock instead, which ``pegel up`` checks. Such a request ends with
+the command, and cannot stop a later start. A node that was started separately gets a signal only if
+the process with its id has the node's lock file open.
 """
 
 from __future__ import annotations
 
 import fcntl
+import os
 import shlex
+import signal
+import sys
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 import click
 
-from pegel.text.plurals import span
-from pegel_deploy.local_cluster.directory_lock import FILE, NODES_WAIT, STOP_FILE, holder, others
+from pegel.text.plurals import joined, span
+from pegel_deploy.local_cluster.directory_lock import (
+    FILE,
+    NODE_LOCK,
+    NODES_WAIT,
+    STOP_FILE,
+    holder,
+    running_nodes,
+)
 from pegel_tools.cli.shared.options import fail
 from pegel_tools.cli.shared.output import echo
 from pegel_tools.cli.shared.value_types import Directory
@@ -38,8 +50,8 @@ _CHECK_INTERVAL = 0.02
 def down(data_dir: str) -> None:
     """Stop the cluster that `pegel up` runs in this folder.
 
-    The command ends when the cluster has stopped, and also succeeds if it was not running. The data
-    stays until you delete its directory.
+    Nodes that were added or started again by hand stop too. The command ends when all have stopped,
+    and also succeeds if none was running. The data stays until you delete its directory.
     """
     directory = Path(data_dir).absolute()
     if not (directory / FILE).exists():
@@ -51,18 +63,57 @@ def down(data_dir: str) -> None:
         was_running = holder(directory / FILE) is not None
         if was_running:
             _stop(directory)
-        _wait_until(lambda: not others(directory), NODES_WAIT)
-        separate = others(directory)
+        stopped = _stop_nodes(directory)
+        left = running_nodes(directory)
     except PermissionError as error:
         fail(f"{error.filename} cannot be opened: run this as the user who started `pegel up`")
-    for name, pid in separate.items():
-        echo(f"pegel: {name} keeps running without a `pegel up`: kill {pid} stops it", err=True)
-    if was_running:
-        echo(f"stopped `pegel up`; its data stays in {shlex.quote(str(directory))}")
+    for name, pid in left.items():
+        why = (
+            f"has not stopped within {span(STOP_TIMEOUT)}: see its log; kill -9 {pid} ends it"
+            if name in stopped
+            else "runs as another user, or in another container or host: stop it there"
+        )
+        echo(f"pegel: {name} {why}", err=True)
+    names = ["`pegel up`"] * was_running + [name for name in stopped if name not in left]
+    if names:
+        echo(f"stopped {joined(names)}; the data stays in {shlex.quote(str(directory))}")
     else:
         echo(f"no `pegel up` is running in {directory}")
-    if separate:
+    if left:
         fail("the cluster has not stopped completely, so do not delete its directory yet")
+
+
+def _stop_nodes(directory: Path) -> list[str]:
+    """Stop the nodes that run without a `pegel up`, and return those that got the signal."""
+    told = []
+    for name, pid in running_nodes(directory).items():
+        if _has_open(pid, directory / name / NODE_LOCK):
+            with suppress(ProcessLookupError, PermissionError):
+                os.kill(pid, signal.SIGTERM)
+                told.append(name)
+                os.kill(pid, signal.SIGCONT)  # a paused process could not exit
+
+    def have_stopped() -> bool:
+        return running_nodes(directory).keys().isdisjoint(told)
+
+    if not _wait_until(have_stopped, min(_NOTICE, STOP_TIMEOUT)):
+        echo(f"pegel: waiting for {joined(told)} to stop", err=True)
+        _wait_until(have_stopped, STOP_TIMEOUT - _NOTICE)
+    # The nodes of a `pegel up` that was killed exit by themselves.
+    _wait_until(lambda: not running_nodes(directory), NODES_WAIT)
+    return told
+
+
+def _has_open(pid: int, path: Path) -> bool:
+    """Only Linux lists open files in /proc, and only there do containers share a host's locks."""
+    if sys.platform != "linux":
+        return pid > 0
+    with suppress(OSError):
+        for link in Path(f"/proc/{pid}/fd").iterdir():
+            with suppress(OSError):  # That file was closed meanwhile.
+                if link.samefile(path):
+                    return True
+    return False
 
 
 def _stop(directory: Path) -> None:

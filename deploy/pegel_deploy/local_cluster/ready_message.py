@@ -19,7 +19,7 @@ from pegel_deploy.local_cluster.layout import (
     USERS_FILE,
     Layout,
 )
-from pegel_tools.health.local_nodes import how_to_vote
+from pegel_tools.health.local_nodes import DATA_DIR, how_to_vote
 
 Nodes = Sequence[Mapping[str, object]]
 
@@ -40,13 +40,24 @@ def document(
 
 
 def lines(
-    layout: Layout, directory: Path, nodes: Nodes, page: str, seconds: float, registry: str = ""
+    layout: Layout,
+    directory: Path,
+    nodes: Nodes,
+    page: str,
+    seconds: float,
+    registry: str = "",
+    *,
+    is_detached: bool = False,
 ) -> list[str]:
     """The message for people, with commands for the next steps."""
     bootstrap = layout.bootstrap
+    elsewhere = f" --data-dir {shlex.quote(str(directory))}" * (
+        directory != Path(DATA_DIR).absolute()
+    )
+    stop = f"`pegel down{elsewhere}`" if is_detached else "Ctrl-C"
     ready = (
         f"{_kinds(layout)} ready in {seconds:.2f} s: bootstrap {bootstrap}, data in {directory}; "
-        f"Ctrl-C stops {'it' if len(nodes) == 1 else 'them'}"
+        f"{stop} stops {'it' if len(nodes) == 1 else 'them'}"
     )
     password, authority = directory / PASSWORD_FILE, directory / AUTHORITY_FILE
     logs_in, encrypts = (directory / USERS_FILE).exists(), authority.exists()

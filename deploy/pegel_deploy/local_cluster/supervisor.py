@@ -236,11 +236,19 @@ class Supervisor:
             sys.stderr.flush()
             os._exit(code)
 
-    def run(self, layout: Layout, *, as_json: bool) -> int:
-        """Run until a signal, or until all nodes have exited; returns the exit code."""
+    def run(
+        self, layout: Layout, *, as_json: bool, tell_parent: Callable[[str], None] | None = None
+    ) -> int:
+        """Run until a signal, or until all nodes have exited; returns the exit code.
+
+        ``tell_parent`` gets the ready message of a cluster that was started with ``--detach``.
+        """
         if self._wait_ready():
             self._start_registry()
-            self._print_ready(layout, self._open_page(layout), as_json)
+            page = self._open_page(layout)
+            ready = self._ready_message(layout, page, as_json, is_detached=bool(tell_parent))
+            if tell_parent is None:
+                click.echo(ready)
             voting = [child.node_id for child in self._children.values() if child.votes]
             for line in ready_message.yet_to_vote(layout, voting):
                 self._say(line)
@@ -248,6 +256,8 @@ class Supervisor:
             remarks = [c.remarks for c in self._children.values() if c.line and c.line["client"]]
             for line in min(remarks, key=len, default=()):
                 self._say(line)
+            if tell_parent is not None:
+                tell_parent(ready)
         while not self._stopping and (self._any_node_runs() or self._may_come_back()):
             self._wait(CHECK_INTERVAL)
         failed = not self._stopping
@@ -269,6 +279,8 @@ class Supervisor:
 
     def _tell_who_goes_on(self) -> None:
         """Report separately started nodes: they must be stopped before the next start from here."""
+        if is_asked_to_stop(self._directory):  # `pegel down` stops them too
+            return
         hung = {child.pid for child in self._alive()}
         for name, pid in others(self._directory).items():
             if pid not in hung:
@@ -496,16 +508,13 @@ class Supervisor:
     def _say(text: str) -> None:
         click.echo(f"pegel up: {text}", err=True)
 
-    def _print_ready(self, layout: Layout, page: str, as_json: bool) -> None:
+    def _ready_message(self, layout: Layout, page: str, as_json: bool, *, is_detached: bool) -> str:
         nodes = [child.line or {} for _, child in sorted(self._children.items())]
         registry = "" if self._registry is None else self._registry.url
         known = layout, self._directory, nodes, page, _age_of_this_process(), registry
-        click.echo(
-            json.dumps(ready_message.document(*known))
-            if as_json
-            else "\n".join(ready_message.lines(*known))
-        )
-        sys.stdout.flush()
+        if as_json:
+            return json.dumps(ready_message.document(*known))
+        return "\n".join(ready_message.lines(*known, is_detached=is_detached))
 
     def _stop(self) -> None:
         """Send SIGTERM to all, then SIGKILL to those that do not exit, or after a second signal."""

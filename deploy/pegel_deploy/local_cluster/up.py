@@ -23,6 +23,7 @@ from pegel_broker.node.server_command import (
 )
 from pegel_controller.metadata.replication_defaults import DEFAULT_MIN_ISR
 from pegel_deploy.local_cluster.certificate_authority import certify, make_authority
+from pegel_deploy.local_cluster.detach import detach
 from pegel_deploy.local_cluster.directory_lock import claim
 from pegel_deploy.local_cluster.kept_settings import with_kept_settings
 from pegel_deploy.local_cluster.layout import (
@@ -150,6 +151,14 @@ _LOCAL_AGAIN = "the last start had --advertise, but this time only this machine 
 @log_level_option
 @log_format_option
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document when it is ready.")
+@click.option(
+    "-d",
+    "--detach",
+    "detaches",
+    is_flag=True,
+    help="Return once the cluster serves, and leave it running until `pegel down`. Later messages "
+    "go to DATA_DIR/up.log.",
+)
 @until_eof_option
 @throw_away_option
 @click.option(
@@ -178,6 +187,7 @@ def up(
     topics: tuple[str, ...] = (),
     advertise: str = "",
     no_sync: bool = False,
+    detaches: bool = False,
     new_registry: NewRegistry | None = None,  # from the options of an add-on
 ) -> None:
     """Start a cluster of real processes on this machine and run it until Ctrl-C or `pegel down`.
@@ -193,6 +203,8 @@ def up(
     from pegel_broker.node.configuration import checked_config
     from pegel_broker.node.run import run_node  # noqa: F401 (imported once, before the forks)
 
+    if detaches and until_eof:
+        raise click.UsageError("a detached cluster has no input: leave out --until-eof or --detach")
     if no_sync:
         if "write.caching" in dict(map(key_and_value, settings)):
             raise click.UsageError("--no-sync means write.caching=true: leave it or --set out")
@@ -278,12 +290,13 @@ def up(
     if advertise and not any(config.requires_login for config in configs.values()):
         click.echo(f"pegel up: warning: {_OPEN_TO_ALL}", err=True)
     _tell_unused_resets(directory, configs)
+    tell_parent = detach(directory) if detaches else None
     cluster = Supervisor(directory, claimed, ports, log_level, log_format, registry=own_registry)
     cluster.is_breakable = breakable
     if until_eof:
         cluster.input = sys.stdin.fileno()
     cluster.start(configs)
-    sys.exit(cluster.run(layout, as_json=as_json))
+    sys.exit(cluster.run(layout, as_json=as_json, tell_parent=tell_parent))
 
 
 def _tell_unused_resets(directory: Path, configs: Mapping[int, NodeConfig]) -> None:

@@ -41,9 +41,7 @@ def test_a_code_page_is_never_guessed() -> None:
     assert Utf8Stream("cp1252").feed(data).decode() == "Zürich\n"
 
 
-@pytest.mark.parametrize(
-    "data", [b"\xff\xfe\n", b"\xff\xfea\nb\n", b"\xef", b"a\0b\n", b"\0\0\0\0"]
-)
+@pytest.mark.parametrize("data", [b"\xff\n", b"\xef", b"a\0b\n", b"\0\0\0\0"])
 def test_lines_of_arbitrary_bytes_are_unchanged(data: bytes) -> None:
     stream = Utf8Stream()
     assert stream.feed(data) + stream.feed(b"") == data

@@ -1,5 +1,8 @@
 """``pegel down`` stops the ``pegel up`` of its folder, and no other process."""
 
+import json
+import os
+import signal
 import subprocess
 import sys
 from contextlib import closing
@@ -7,6 +10,8 @@ from contextlib import closing
 import pytest
 from click.testing import CliRunner
 
+from dev.support.waiting import wait_until
+from pegel import Client
 from pegel.runtime.disks.disk import RealDisk
 from pegel_deploy.local_cluster import down
 from pegel_deploy.local_cluster.directory_lock import FILE, is_asked_to_stop
@@ -46,10 +51,55 @@ def test_a_wrong_folder_is_an_error(tmp_path):
     assert (done.exit_code, "--data-dir" in done.output) == (1, True)
 
 
-def test_a_node_that_keeps_running_is_an_error(tmp_path, monkeypatch):
+@pytest.mark.process
+@pytest.mark.linux("only Linux lists a process's open files")
+def test_a_node_of_another_container_is_an_error_and_gets_no_signal(tmp_path, monkeypatch):
     """A script would otherwise go on to delete the node's files."""
     monkeypatch.setattr(down, "NODES_WAIT", 0.0)
-    monkeypatch.setattr(down, "others", lambda directory: {"node-4": 1234})
     (tmp_path / FILE).touch()
-    done = run(tmp_path)
-    assert (done.exit_code, "kill 1234 stops it" in done.output) == (1, True)
+    (lock := tmp_path / "node-4/node.lock").parent.mkdir()
+    with (
+        subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other,
+        closing(RealDisk().lock(str(lock))),
+    ):
+        lock.write_text(f"{other.pid}\n")
+        done = run(tmp_path)
+    assert (done.exit_code, "node-4 runs as another user" in done.output) == (1, True)
+    assert other.returncode == 0
+
+
+def _up_detached(directory, *options):
+    command = [sys.executable, "-m", "pegel", "up", "--detach", f"--data-dir={directory}"]
+    command += ["--base-port=0", *options]
+    return subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)
+
+
+@pytest.mark.process
+def test_a_detached_cluster_serves_and_stops_with_a_node_that_was_started_by_hand(tmp_path):
+    try:
+        started = _up_detached(tmp_path, "--brokers=2", "--json", "--topic=orders")
+        assert started.returncode == 0, started.stderr
+        ready = json.loads(started.stdout)
+        with Client(ready["bootstrap"]) as client:
+            assert client.send("orders", b"1").offset == 0
+        assert "`pegel down --data-dir" in _up_detached(tmp_path).stderr
+        os.kill(ready["nodes"][1]["pid"], signal.SIGKILL)
+        wait_until(lambda: "to start it again" in (tmp_path / "up.log").read_text())
+        command = [sys.executable, "-m", "pegel", "server", "--json", "--until-eof", "--config"]
+        command.append(str(tmp_path / "node-2/server.properties"))
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as node:
+            assert node.stdout.readline()
+            assert "stopped `pegel up` and node-2;" in run(tmp_path).output
+            assert node.wait() == 0
+    finally:
+        assert run(tmp_path).exit_code == 0
+
+
+@pytest.mark.process
+def test_a_detached_cluster_that_cannot_start_fails_with_the_reason(tmp_path):
+    (tmp_path / "node-1").mkdir()
+    (tmp_path / "node-1/log").write_text("a file in place of the folder")
+    failed = _up_detached(tmp_path, "--brokers=1")
+    assert run(tmp_path).output.startswith("no `pegel up`")
+    assert (failed.returncode, failed.stdout) == (1, "")
+    assert "node 1" in failed.stderr

@@ -101,10 +101,10 @@ async def test_lines_are_produced_and_consumed() -> None:
 async def test_binary_data_is_base64_in_json() -> None:
     async with fake_cluster() as cluster:
         cluster.add_topic("t")
-        await pegel(cluster, "produce", "t", stdin=b"\xff\xfe\n")
+        await pegel(cluster, "produce", "t", stdin=b"\xff\xfd\n")
         _, out, _ = await pegel(cluster, "consume", "t", "--from-beginning", "-n", "1", "--json")
         document = json.loads(out)
-        assert (document["key"], document["value_base64"]) == (None, "//4=")
+        assert (document["key"], document["value_base64"]) == (None, "//0=")
 
 
 @pytest.mark.process

@@ -336,7 +336,7 @@ def test_a_rejected_password_from_the_environment_is_mentioned(tmp_path: Path) -
         (gzip.compress(b"a,1\n", mtime=0), "unpack it first"),
         (b'"Smith, J",1\n', "quotes"),
         (b"sep=,\na,1\n", "sep="),
-        (b'a,"two\nlines"\n', "quotes"),
+        (b'a,"two\nlines"\n', "add --csv"),
         ("a,1\n".encode("utf-16-le"), "--encoding utf-16-le"),
         (b"a,b.log".ljust(257, b"\0") + b"ustar\0a,1\n", "unpack"),
     ],

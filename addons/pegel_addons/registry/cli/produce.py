@@ -74,13 +74,16 @@ def produce(
         source = click.get_current_context().get_parameter_source("schema_registry")
         if source is click.core.ParameterSource.COMMANDLINE:
             raise click.UsageError("--schema-registry needs --value-schema or --key-schema")
-        plain.callback(**options, adapt=with_notes)
+        plain.callback(**options, adapt=with_notes if options["json_lines"] else None)
         return
     if not schema_registry:
         raise click.UsageError("a schema needs a registry: add --schema-registry URL")
-    has_keys = options["json_lines"] or (options["key_separator"], options["key"]) != (None, None)
+    sources = options["key_separator"], options["key"], options["key_field"]
+    has_keys = options["json_lines"] or any(source is not None for source in sources)
     if key_schema is not None and not has_keys:
-        raise click.UsageError("--key-schema needs keys: add --key-separator or --json-lines")
+        raise click.UsageError(
+            "--key-schema needs keys: add --key-separator, --key-field or --json-lines"
+        )
 
     from pegel.schemas.registry import Registry
     from pegel_addons.registry.cli.lines import EncodedLines

@@ -14,16 +14,10 @@ import pytest
 
 from dev.support.node import running_node
 from pegel import AsyncClient
-from pegel.producer.lines import Columns, PlainLines, WrongLineError
+from pegel.producer.lines import Columns
 from pegel.protocol.record_batch.columns import RecordColumns
 from pegel.text.parsing.addresses import write_address
 from pegel.types import ConsumerBatch
-from pegel_tools.cli.records.csv_input import (
-    CsvRows,
-    WholeRows,
-    without_csv_syntax,
-    without_empty_rows,
-)
 from pegel_tools.cli.records.portions import Portions
 from pegel_tools.cli.records.printing import format_batch
 from pegel_tools.cli.records.record_format import RecordFormat, readable_time
@@ -44,13 +38,17 @@ async def test_an_error_names_its_file_and_a_transaction_leaves_nothing(tmp_path
             "comes first: `pegel produce t a.gz b`" in (await run("produce a.gz b t", code=2)).err
         )
         assert "cut.gz: the file is damaged" in (await run("produce t cut.gz", code=1)).err
-        aborted = await run("produce t -K : a.gz b --transaction --print-offsets", code=1)
+        assert (await run("produce t -K : a.gz b", code=1)).err == (
+            "pegel: b: line 2 has no ':' between key and value; nothing was written\n"
+        )
+        piped = (tmp_path / "b").read_bytes()
+        aborted = await run("produce t -K : a.gz - --transaction --print-offsets", 1, piped)
         assert not aborted.out
         assert aborted.err == (
-            "pegel: b: line 2 has no ':' between key and value; nothing was written, as the "
+            "pegel: -: line 2 has no ':' between key and value; nothing was written, as the "
             "transaction was not committed\n"
         )
-        assert (await run("produce -t t -K : a.gz b a.gz", code=1)).err.endswith(
+        assert (await run("produce -t t -K : a.gz - a.gz", 1, piped)).err.endswith(
             "continue with --from-line 2; a.gz is written: leave it out when you continue; "
             "1 later file was not read\n"
         )
@@ -64,7 +62,7 @@ async def test_a_key_is_found_with_the_words_of_other_tools():
         await client.create_topic("orders")
         await run("topic produce orders -K :", stdin=b"a:1\nb:2\nab:3\nb:4\nb:5\n")
         assert (await run("consume -t orders --key b -c 2")).out == "2\n4\n"
-        assert (await run("consume orders -G billing -o beginning --key b -c 1")).out == "2\n"
+        assert (await run("consume orders -G billing -o beginning -c 2")).out == "1\n2\n"
         resumed = await run("consume orders -G billing -o beginning -c 1")
         assert resumed.out == "3\n"
         assert "continues at its committed offsets, not at the beginning" in resumed.err
@@ -145,7 +143,7 @@ def test_a_record_sends_a_terminal_no_control_characters(style):
 
 
 def test_a_spreadsheet_gets_text_as_text():
-    kept = ["-5", "10.5", "0", 'a,"b"\r\nc\nä', ""]
+    kept = ["-5", "10.5", "0", "5.949999999999999", "-1.2e-05", "1e+22", 'a,"b"\r\nc\nä', ""]
     marked = ["=1+1", " @x", "+4917", "-x", "\t=1", "007", "1e5", "1234567890123456789"]
     batch = _batch(*(text.encode() for text in kept + marked))
     rows = csv.reader(io.StringIO(format_batch(batch, len(batch), "csv").decode(), newline=""))
@@ -166,54 +164,10 @@ def test_semicolons_without_a_formula_stay_as_they_are():
     assert b',"a;-5;b; c;-1,5",' in format_batch(_batch(b"a;-5;b; c;-1,5"), 1, "csv")
 
 
-def test_an_error_names_its_line_after_empty_rows():
-    split = without_empty_rows(PlainLines(b",", ()))
-    with pytest.raises(WrongLineError, match="line 14 has no ','"):
-        split([b"a,1", b"", b",,", b"wrong"], 10)
-
-
 def test_a_time_is_readable():
     local = time.strftime("%Y-%m-%dT%H:%M:%S", time.localtime(1_700_000_000))
     assert readable_time(1_700_000_000_007).startswith(f"{local}.007")
     assert [readable_time(-1), readable_time(2**62)] == ["-1", str(2**62)]
-
-
-def test_csv_rows_stay_whole_or_are_refused():
-    rng = random.Random(1)
-    for _ in range(500):
-        separator, text = rng.choice(",;\t"), io.StringIO()
-        letters = ["a", " ", '"', separator, "\n"]
-        rows = [["".join(rng.choices(letters, k=3)) for _ in range(3)] for _ in range(3)]
-        csv.writer(text, delimiter=separator, lineterminator="\n").writerows(rows)
-        lines = text.getvalue().encode().splitlines()
-        joiner, cut = CsvRows(), rng.randrange(len(lines))
-        joined = joiner.feed(lines[:cut]) + joiner.feed(lines[cut:])
-        joiner.end()
-        assert len(joined) == len(lines)
-        assert [*csv.reader([row.decode() for row in joined if row], delimiter=separator)] == rows
-        if len(lines) > len(rows):
-            split = WholeRows(PlainLines(None, ()))
-            with pytest.raises(WrongLineError, match="line break in a cell"):
-                _ = split(lines[:cut], 0), split(lines[cut:], cut)
-
-
-def test_json_in_a_cell_joins_no_rows():
-    lines = [b'a\t{"sql":"stop;"}', b'b\t["x,"]', b'c\t{"sql":"go"}']
-    assert CsvRows().feed(lines) == lines
-    assert CsvRows().feed([b'a,"{""b"":', b'1}"']) == [b'a,"{""b"":\n1}"', b""]
-
-
-def test_open_quotes_of_other_text_are_written():
-    lines = [b'a 5" disk', b'He said, "yes', b'and no", twice', b'{"a":"\\""}', b'{"b":"\\""}']
-    assert WholeRows(PlainLines(None, ()))(lines, 0).values == lines
-
-
-@pytest.mark.parametrize("lines", [[b"name;euros", b"a;1"], [b"a;1,5", b"b;2,5"]])
-def test_a_file_with_semicolons_is_not_cut_at_commas(lines):
-    split = without_csv_syntax(PlainLines(b",", ()), b",")
-    with pytest.raises(WrongLineError, match="line 1 is separated by semicolons"):
-        split(lines, 0)
-    assert split([b"a;b,1", b"c,2;3"], 0).keys == [b"a;b", b"c"]
 
 
 def test_a_rate_is_records_unless_it_names_bytes():

@@ -29,7 +29,7 @@ from pegel.protocol.messages.produce import (
     TopicProduceResponse,
 )
 from pegel_tools.cli.records import importing
-from pegel_tools.cli.records.input_lines import InputLines
+from pegel_tools.cli.records.input_lines import InputLines, Reading
 from tests.tools.cli.harness import fake_cluster, pegel, start
 
 
@@ -162,8 +162,8 @@ async def test_unsent_lines_are_not_mentioned() -> None:
         lines = b'{"value": "1", "partition": 0}\n{"value": "1", "partition": 2}\n'
         code, _, err = await pegel(cluster, "produce", "t", "--json-lines", stdin=lines)
         assert code == 1
-        assert err.startswith("pegel: topic 't' has partitions 0 to 1, not 2, which the input")
-        assert err.endswith("with --partition 0\n")
+        assert err.startswith("pegel: line 2 names partition 2, but topic 't' has only 2")
+        assert "with --partition 0; everything up to line 1 is written" in err
         code, _, err = await pegel(cluster, "produce", "t", "--from-line", "4", stdin=b"a\nb\n")
         assert (code, err) == (
             1,
@@ -193,7 +193,7 @@ async def test_an_unreadable_input_is_not_its_end(tmp_path: Path) -> None:
     folder = os.open(tmp_path, os.O_RDONLY)
     try:
         with pytest.raises(PegelError, match="the input cannot be read: Is a directory"):
-            await InputLines(folder, None).next()
+            await InputLines(folder, Reading()).next()
     finally:
         os.close(folder)
 
@@ -231,7 +231,7 @@ async def test_refused_lines_among_written_ones_are_named(
             partition.max_message_bytes = 8_000
         job = importing.Import(client.producer(compression="none"), "t", None, split, 1)
         with (tmp_path / "in").open() as file, pytest.raises(PegelError) as caught:
-            await job.write(InputLines(file.fileno(), None))
+            await job.write(InputLines(file.fileno(), Reading()))
         assert not caught.value.__notes__
         await job.settle()
         assert len(_values(topic)) == total - len(large)

@@ -8,7 +8,7 @@ import shlex
 import sys
 import time
 from bisect import bisect_left
-from collections.abc import Awaitable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Protocol
@@ -21,8 +21,8 @@ from pegel_tools.cli.records.consume_limits import Limits
 from pegel_tools.cli.records.csv_output import csv_heading
 from pegel_tools.cli.records.garbage import collect_less_often
 from pegel_tools.cli.records.last_records import find_last_records
-from pegel_tools.cli.records.piped_records import LOOK_EVERY, PipedRecords
-from pegel_tools.cli.records.printing import DecodedColumns, Style, find_keys, format_batch, select
+from pegel_tools.cli.records.piped_records import LOOK_EVERY, PipedRecords, hides_its_reader
+from pegel_tools.cli.records.printing import DecodedColumns, Style, Wanted, format_batch, select
 from pegel_tools.cli.records.record_format import RecordFormat
 from pegel_tools.cli.shared.near_names import note_near_name
 from pegel_tools.cli.shared.options import (
@@ -30,6 +30,7 @@ from pegel_tools.cli.shared.options import (
     cluster_options,
     connect,
     fail,
+    parse_pairs,
     run,
 )
 from pegel_tools.cli.shared.output import echo
@@ -70,6 +71,9 @@ _OFFSET_WORDS = {
 }
 
 
+_OnRecords = Callable[["ConsumerBatch", DecodedColumns | None], None]
+
+
 class Decoder(Protocol):
     async def __call__(self, batch: ConsumerBatch, count: int) -> Sequence[Sequence[str | None]]:
         """The ``DecodedColumns`` of the first ``count`` records."""
@@ -103,7 +107,8 @@ def _topics(context: click.Context, argument: click.Parameter, given: tuple[str,
     "-g",
     "--group",
     also=["-G"],
-    help="Consume as a member of this group, from its committed offsets.",
+    help="Consume as a member of this group, from its committed offsets. It commits only what was "
+    "printed and read, so it takes no --key, --header, --latest or --count.",
 )
 @click.option(
     "--key",
@@ -113,10 +118,31 @@ def _topics(context: click.Context, argument: click.Parameter, given: tuple[str,
     help="Print only the records with exactly this key; may be repeated.",
 )
 @click.option(
+    "-H",
+    "--header",
+    "headers",
+    multiple=True,
+    metavar="NAME=VALUE",
+    help="Print only the records with this header; may be repeated. A record needs each NAME, with "
+    "one of the values given for it.",
+)
+@click.option(
+    "--latest",
+    is_flag=True,
+    help="Read to the end, and then print the present record of each key, without deleted keys. "
+    "--header and --max-records choose among those.",
+)
+@click.option(
+    "--count",
+    "counts",
+    is_flag=True,
+    help="Read to the end, and print only how many records would have been printed.",
+)
+@click.option(
     "--from-beginning",
     is_flag=True,
     help="Start at the oldest record. That is the default with --group (where the group has no "
-    "offset), --key, --exit-at-end and --until.",
+    "offset), --key, --header, --latest, --count, --exit-at-end and --until.",
 )
 @click.option(
     "-o",
@@ -176,6 +202,9 @@ def consume(
     partition: tuple[int, ...],
     group: str | None,
     keys: tuple[str, ...],
+    headers: tuple[str, ...],
+    latest: bool,
+    counts: bool,
     from_beginning: bool,
     start: int | str | None,
     since: int | None,
@@ -193,13 +222,14 @@ def consume(
 ) -> None:
     """Print the records of TOPICS as lines, until Ctrl-C or SIGTERM.
 
-    By default, only new records are printed. A new group, --key, and a command that stops at the
-    end start at the oldest record. A pattern also reads the topics that are created later. On a
-    terminal, control characters in records are printed as escapes.
+    By default, only new records are printed. A new group, a search for a key or a header, and a
+    command that stops at the end start at the oldest record. A pattern also reads the topics that
+    are created later. On a terminal, control characters in records are printed as escapes.
 
     \b
     pegel consume orders
-    pegel consume orders --exit-at-end | wc -l
+    pegel consume orders --header source=shop --since 1h --count
+    pegel consume accounts --latest --with-keys
     pegel consume orders --partition 0 --offset 1000 --max-records 10 --json
     pegel consume orders --since 10m --with-keys
     pegel consume orders --group billing
@@ -226,17 +256,25 @@ def consume(
     style: Style = layout or (
         "json" if as_json else "csv" if as_csv else "keys" if with_keys else "values"
     )
-    if not from_end and (exit_at_end or keys or (group, until) != (None, None)):
+    wanted = Wanted(keys, parse_pairs(headers, "--header"))
+    if group is not None:
+        _check_group({"--key": keys, "--header": headers, "--latest": latest, "--count": counts})
+    if (latest or counts) and until is None and idle_timeout is None:
+        exit_at_end = True
+    is_about_the_past = exit_at_end or latest or counts or not wanted.is_all
+    if not from_end and (is_about_the_past or (group, until) != (None, None)):
         from_beginning = True
     look_again = None
     if any(map(is_pattern, topics)):
         look_again = min(_LOOK_AGAIN_MAX, max(_END_POLL, (idle_timeout or math.inf) / 4))
     limits = Limits(
-        records=max_records, at_end=exit_at_end, until=until, idle=idle_timeout, timeout=timeout
+        records=None if latest else max_records,
+        at_end=exit_at_end,
+        until=until,
+        idle=idle_timeout,
+        timeout=timeout,
     )
-
-    if group is not None and keys:
-        echo(f"pegel: group {group!r} also moves past the records with other keys", err=True)
+    printer = _Printer(PipedRecords(has_group=group is not None), None if counts else style)
 
     async def work() -> None:
         async with connect(bootstrap, timeout, metadata_max_age=look_again) as client:
@@ -259,33 +297,47 @@ def consume(
                 if exit_at_end or until is not None:
                     await expand_patterns(client, topics, timeout)
                 await _seek(consumer, offset, since)
-                if as_csv:
+                if as_csv and not counts:
                     sys.stdout.buffer.write(csv_heading(is_terminal=sys.stdout.isatty()))
                     sys.stdout.buffer.flush()
-                output = PipedRecords(has_group=consumer.has_group)
-                client._cluster.outbox.add(output)
-                printing = _print(
-                    consumer,
-                    _Silence(client, topics, group, timeout),
-                    output,
-                    style,
-                    limits,
-                    decoder=decoder,
-                    since=since,
-                    keys=keys,
-                )
-                await _commit_after(printing, consumer, output)
+                client._cluster.outbox.add(printer.output)
+                silence = _Silence(client, topics, group, timeout)
+                read = partial(_read, consumer, silence, printer.output, limits, since)
+                if latest:
+                    await _print_latest(read, printer, wanted, decoder, max_records)
+                elif counts:
+                    await read(wanted, decoder if keys else None, printer.print)
+                else:
+                    await _commit_after(
+                        read(wanted, decoder, printer.print), consumer, printer.output
+                    )
+                if counts:
+                    echo(str(printer.count))
 
     collect_less_often()
-    # Ctrl-C is the normal way to end this command.
-    run(work(), interrupt_code=0)
-    if keys and not limits.taken:
-        echo(f"pegel: no record with the key {' or '.join(map(repr, keys))} was found", err=True)
-    is_short = idle_timeout is not None and max_records is not None and limits.left > 0
-    if is_short and not from_beginning and offset is None and since is None:
-        echo("pegel: reading started at the end; --from-beginning prints all records", err=True)
-    if is_short and max_records is not None:
-        fail(f"only {limits.taken} of {counted(max_records, 'record')} came")
+    # Ctrl-C is the normal way to end this command, unless it has to read everything for its answer.
+    run(work(), interrupt_code=int(latest or counts))
+    if not (wanted.is_all or printer.count or counts):
+        echo(f"pegel: no {'present ' * latest}record with {wanted} was found", err=True)
+    if idle_timeout is not None and max_records is not None and printer.count < max_records:
+        if not from_beginning and offset is None and since is None:
+            echo("pegel: reading started at the end; --from-beginning prints all records", err=True)
+        fail(f"only {printer.count} of {counted(max_records, 'record')} came")
+
+
+def _check_group(skipping: Mapping[str, object]) -> None:
+    """Refuse whatever would make a group commit records that its reader has not got."""
+    for option, value in skipping.items():
+        if value:
+            raise click.UsageError(
+                f"with {option}, the group would commit records that are not printed: leave out "
+                f"--group or {option}; `pegel groups describe` shows a group's lag"
+            )
+    if hides_its_reader():
+        raise click.UsageError(
+            "the output is a socket that does not tell which records its reader has got, so the "
+            "group could lose some: write to a file or a pipe, or leave out --group"
+        )
 
 
 def _check_start(
@@ -473,19 +525,63 @@ class _Silence:
         return [tp for tp in without if tp in mine]
 
 
-async def _print(
+class _Printer:
+    """Prints records in a style, or without one only counts them."""
+
+    def __init__(self, output: PipedRecords, style: Style | None) -> None:
+        self.output, self._style = output, style
+        self._is_terminal = sys.stdout.isatty()
+        self.count = 0
+
+    def print(self, batch: ConsumerBatch, said: DecodedColumns | None) -> None:
+        self.count += len(batch)
+        if self._style is not None:
+            lines = partial(
+                format_batch, batch, style=self._style, said=said, is_terminal=self._is_terminal
+            )
+            self.output.write(batch_partition(batch), batch.offsets, lines)
+
+
+async def _print_latest(
+    read: Callable[[Wanted, Decoder | None, _OnRecords], Awaitable[bool]],
+    printer: _Printer,
+    wanted: Wanted,
+    decoder: Decoder | None,
+    max_records: int | None,
+) -> None:
+    """Headers are looked at last, or an outdated record that has them would count as present."""
+    from pegel_tools.cli.records.latest_records import LatestRecords
+
+    latest = LatestRecords()
+    await read(Wanted(wanted.keys), decoder if wanted.keys else None, lambda b, _: latest.add(b))
+    for batch in latest.batches():
+        found = Wanted(headers=wanted.headers).find(batch, None)
+        if max_records is not None:
+            found = found[: max_records - printer.count]
+        if found:
+            shown = batch if len(found) == len(batch) else select(batch, None, found)[0]
+            said = None if decoder is None else DecodedColumns(*await decoder(shown, len(shown)))
+            printer.print(shown, said)
+            await asyncio.sleep(0)  # for Ctrl-C
+    if latest.without_key:
+        echo(f"pegel: left out: {counted(latest.without_key, 'record')} without a key", err=True)
+    if latest.in_several_partitions:
+        keys = counted(latest.in_several_partitions, "key")
+        echo(f"pegel: for {keys} in several partitions, the latest timestamp counts", err=True)
+
+
+async def _read(
     consumer: Consumer,
     silence: _Silence,
     output: PipedRecords,
-    style: Style,
     limits: Limits,
-    decoder: Decoder | None,
     since: int | None,
-    keys: Sequence[str],
+    wanted: Wanted,
+    decoder: Decoder | None,
+    on_records: _OnRecords,
 ) -> bool:
-    """Print records; return whether there were as many as --max-records asks for."""
+    """Pass the wanted records on; return whether there were as many as --max-records asks for."""
     begun: set[TopicPartition] = set()
-    is_terminal = sys.stdout.isatty()
     if limits.ends_by_itself:
         await silence.wait_for_group(consumer)
     while not await limits.are_reached(consumer):
@@ -507,21 +603,20 @@ async def _print(
                 continue
         said = None
         if decoder is not None:
-            # Only a search for a key looks at more records than are left to print.
-            batch_part = batch if keys else batch.part(0, limits.left)
+            # Only a search looks at more records than are left to print.
+            batch_part = batch.part(0, limits.left) if wanted.is_all else batch
             try:
                 said = DecodedColumns(*await decoder(batch_part, len(batch_part)))
             except asyncio.CancelledError:
                 consumer.seek(tp, batch.offsets[0])
                 raise
-        found = find_keys(batch, keys, said) if keys else None
+        found = None if wanted.is_all else wanted.find(batch, said)
         count = limits.take(consumer, tp, batch, found)
         shown = batch.part(0, count) if count < len(batch) else batch
         if found is not None:
             shown, said = select(batch, said, found[: bisect_left(found, count)])
         if len(shown):
-            lines = partial(format_batch, shown, style=style, said=said, is_terminal=is_terminal)
-            output.write(tp, shown.offsets, lines)
+            on_records(shown, said)
         if count < len(batch):  # so that a group resumes there
             consumer.seek(tp, batch.offsets[count])
     if limits.left:

@@ -27,7 +27,6 @@ class Limits:
         timeout: float,
     ) -> None:
         self.left = _NO_END if records is None else records
-        self.taken = 0
         self.ends_by_itself = at_end or until is not None or idle is not None
         self._at_end, self._until, self._idle, self._timeout = at_end, until, idle, timeout
         self._ends: dict[TopicPartition, int] = {}
@@ -61,9 +60,7 @@ class Limits:
                 count = late
                 self._finished.add(tp)
                 consumer.pause(tp)
-        taken = bisect_left(printed, count)
-        self.left -= taken
-        self.taken += taken
+        self.left -= bisect_left(printed, count)
         return count
 
     async def are_reached(self, consumer: Consumer) -> bool:

@@ -14,8 +14,11 @@ if TYPE_CHECKING:
     from pegel.types import ConsumerBatch
 
 _COLUMNS = b"topic,partition,offset,timestamp,key,value,headers\r\n"
-# A spreadsheet reads these numbers and shows the same digits.
-_PLAIN_NUMBER = re.compile(r"-?(?=[0-9.]{1,15}\Z)(0|[1-9][0-9]*)(\.[0-9]+)?")
+# A spreadsheet reads these as the same numbers. It keeps 15 digits, which changes a long id, but
+# no measurement. Programs write an exponent with a sign or after a fraction; 1e5 may be a hash.
+_PLAIN_NUMBER = re.compile(
+    r"-?(0|[1-9][0-9]{0,14})(\.[0-9]+)?|-?[1-9](\.[0-9]+[eE][-+]?|[eE][-+])[0-2]?[0-9]{1,2}"
+)
 # A spreadsheet would run a formula, and would turn 007, 1e5 or a long id into another number.
 _NOT_TEXT = re.compile(r"\s*([-=+@＝＋－＠]|[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?\s*\Z)")
 # A spreadsheet that separates at semicolons, as in much of Europe, ignores the quotes after a

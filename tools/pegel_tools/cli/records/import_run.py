@@ -3,24 +3,36 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import sys
 import time
 import uuid
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from functools import partial
-from typing import TYPE_CHECKING, Literal
+from functools import cache, partial
+from typing import TYPE_CHECKING, Literal, TypeVar
 
 from pegel.errors import PegelError, RequestTimeoutError, TransactionAbortedError
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.scheduling.timeouts import time_limit
 from pegel.text.plurals import counted, span
-from pegel_tools.cli.records.importing import Import, carry_out
-from pegel_tools.cli.records.input_lines import STANDARD_INPUT, InputLines
+from pegel.text.untrusted_text import visible
+from pegel_tools.cli.records.importing import Import, carry_out, valid_records
+from pegel_tools.cli.records.input_lines import (
+    BYTES,
+    STANDARD_INPUT,
+    DamagedFileError,
+    InputLines,
+    Reading,
+    is_packed,
+    is_regular_file,
+)
+from pegel_tools.cli.records.misplaced_keys import MisplacedKeys
 from pegel_tools.cli.records.portions import Portions
 from pegel_tools.cli.records.refusals import RefusalWatch
+from pegel_tools.cli.records.topic_checks import TopicChecks
 from pegel_tools.cli.shared.near_names import with_near_name
-from pegel_tools.cli.shared.options import explain
+from pegel_tools.cli.shared.options import arguments_checked, explain
 from pegel_tools.cli.shared.output import echo, print_json, show_progress
 
 if TYPE_CHECKING:
@@ -36,15 +48,22 @@ _TRANSACTION_LONGEST, _TRANSACTION_USUAL = 900.0, 60.0
 # How long a failed import waits for its transaction's abort, or for brokers to accept its writes
 # with acks=0, in seconds. The wait is short, because a container has only ten seconds to stop.
 _LAST_STEP_TIMEOUT = 2.5
+# The size of a file whose check is not worth a shortcut.
+_QUICKLY_CHECKED = 1 << 20
 _SHOW_AFTER, _SHOW_EVERY = 1.0, 0.5
 
-OpenInput = Callable[[str], tuple[InputLines, "Split"]]
+T = TypeVar("T")
+# Takes the name of an input, its first line to write, and a function that prints a note once.
+FormatOf = Callable[[str, int, Callable[[str], None]], tuple[Reading, "Split"]]
 
 
 class ImportRun:
     """An input begins only when the one before it is acknowledged, so a failure has one place.
 
+    Regular files are read twice, so that nothing is written if one of them has a wrong line.
+
     Args:
+        partitioner: None if the user has not chosen one.
         on_written: gets the offsets of acknowledged records; in a transaction, after its commit.
     """
 
@@ -54,6 +73,7 @@ class ImportRun:
         topic: str,
         *,
         partition: int | None,
+        partitioner: Literal["murmur2", "crc32"] | None,
         acks: Literal[0, 1, "all"],
         compression: Literal["none", "gzip", "snappy", "lz4", "zstd"],
         rate: Rate | None,
@@ -68,28 +88,43 @@ class ImportRun:
             client.producer,
             acks=acks,
             compression=compression,
+            partitioner=partitioner or "murmur2",
             linger_ms=2.0,
             delivery_timeout=max(timeout, _DELIVERY_TIMEOUT_MIN),
             transactional_id=self._transactional_id,
         )
         self._producer = self._new_producer(transaction_timeout=_TRANSACTION_LONGEST)
+        # A transaction begins only after the check, but its producer looks nothing up before that.
+        self._finder = self._new_producer(transactional_id=None) if transaction else self._producer
         self._refusals = RefusalWatch(self._tell)
         self._producer._watch_writes_without_acks(self._refusals.on_write)
         self._portions = Portions(rate)
+        self._tell_once = cache(self._tell)
+        self._checks = TopicChecks(
+            client,
+            topic,
+            self._partition_count,
+            is_compressed=compression != "none",
+            has_partition=partition is not None,
+            misplaced=None if partitioner else MisplacedKeys(client, topic, self._tell_once),
+        )
+        self._checked: str | None = None  # the input that is being checked
         self._uncommitted: list[OffsetRange] = []
         self._job: Import | None = None
         self._finished = 0  # inputs
-        self._is_committing = False
+        self._has_begun = self._is_committing = False
         self._started = time.monotonic()
         self._shown = 0.0
         self._size = self.records = 0
 
-    async def write(self, names: Sequence[str], open_input: OpenInput, first_line: int) -> str:
+    async def write(self, names: Sequence[str], format_of: FormatOf, first_line: int) -> str:
         """Write the inputs, and close the producer. Return what went wrong, or ""."""
-        problem = ""
+        problem, is_damaged = "", False
         try:
-            await self._write(names, open_input, first_line)
+            await self._check_files(names, format_of, first_line)
+            await self._write(names, format_of, first_line)
         except PegelError as error:
+            is_damaged = isinstance(error, DamagedFileError)
             if isinstance(error, TransactionAbortedError):
                 self._is_committing = False
             problem = await with_near_name(self._client, explain(error))
@@ -100,33 +135,83 @@ class ImportRun:
             with suppress(PegelError):  # everything is acknowledged
                 await self._producer.close(timeout=self._timeout)
             return await self._refusals.finish(self._timeout)
+        if not self._has_begun:
+            with suppress(PegelError):
+                await self._producer.close(timeout=0.0)
+            if self._checked is None:
+                return problem
+            place = f"{self._checked}: " * (self._checked != STANDARD_INPUT or len(names) > 1)
+            return f"{place}{problem}; nothing was written"
         name = names[self._finished] if self._job is not None else STANDARD_INPUT
         if self._transactional_id is not None:
             outcome = await self._abort()
         else:
-            outcome = await self._settle(names)
+            outcome = await self._settle(names, is_damaged=is_damaged)
         is_named = name != STANDARD_INPUT or (self._job is not None and len(names) > 1)
         return f"{name}: " * is_named + "; ".join(filter(None, [problem, *outcome]))
 
-    async def _write(self, names: Sequence[str], open_input: OpenInput, first_line: int) -> None:
+    async def _check_files(
+        self, names: Sequence[str], format_of: FormatOf, first_line: int
+    ) -> None:
+        """Raise PegelError if a regular file among the inputs has a wrong line."""
+        files = [
+            (index, name) for index, name in enumerate(names) if is_regular_file(_source(name))
+        ]
+        if files:  # A mistyped topic should not have to wait for a long file.
+            await self._partition_count()
+        for index, name in files:
+            self._checked = name
+            reading, split = format_of(name, 1 if index else first_line, self._tell_once)
+            try:
+                await self._check_file(name, reading, split)
+            except PegelError:
+                if is_packed(name) and not reading.is_whole:  # Damage may have spoilt the line.
+                    await self._check_file(name, Reading(BYTES, first_line=sys.maxsize), split)
+                raise
+        self._checked = None
+
+    async def _check_file(self, name: str, reading: Reading, split: Split) -> None:
+        is_plain = None
+        if reading.is_plain is not None and os.stat(_source(name)).st_size > _QUICKLY_CHECKED:
+            is_plain = partial(_fits_and, reading.is_plain, await self._checks.largest_record())
+        longest = self._checks.longest_line
+        lines = InputLines(_source(name), reading, longest, peeks=True, is_plain=is_plain)
+        while chunk := await lines.next():
+            before = max(lines.count - len(chunk), reading.first_line - 1)
+            if before < lines.count:
+                chunk = chunk[before - lines.count :]
+                _, _, wrong = await valid_records(split, self._checks, chunk, before)
+                if wrong is not None:
+                    raise wrong
+            if self._is_progress_due():
+                show_progress(f"checking {visible(name)}: {lines.count:,} lines")
+
+    async def _partition_count(self) -> int:
+        with arguments_checked():
+            looking = self._finder._look_up(self._topic)
+            return await self._within_timeout(looking, f"no broker has described {self._topic}")
+
+    async def _write(self, names: Sequence[str], format_of: FormatOf, first_line: int) -> None:
+        self._has_begun = True
         if self._transactional_id is not None:
             await self._within_timeout(self._begin(), "the transaction has not begun")
         for name in names:
-            lines, split = open_input(name)
+            reading, split = format_of(name, 1 if self._finished else first_line, self._tell_once)
+            lines = InputLines(_source(name), reading, self._checks.longest_line)
             self._job = job = Import(
                 self._producer,
                 self._topic,
                 self._partition,
                 split,
-                1 if self._finished else first_line,
+                reading.first_line,
                 on_written=self._on_acknowledged,
                 has_acks=self._has_acks,
                 portions=self._portions,
+                checks=self._checks,
             )
             await carry_out(job, lines, self._timeout, self._tell)
             if not self.records:  # Without this, an empty input would hide a mistyped topic.
-                looking = self._producer._look_up(self._topic)
-                await self._within_timeout(looking, f"no broker has described {self._topic}")
+                await self._partition_count()
             self._size += job.size
             self._job, self._finished = None, self._finished + 1
         if self._transactional_id is not None:
@@ -138,10 +223,10 @@ class ImportRun:
                 assert self._on_written is not None
                 self._on_written(records)
 
-    async def _within_timeout(self, step: Awaitable[object], failure: str) -> None:
+    async def _within_timeout(self, step: Awaitable[T], failure: str) -> T:
         try:
             async with time_limit(self._timeout):
-                await step
+                return await step
         except TimeoutError as error:
             if isinstance(error, PegelError):
                 raise
@@ -175,11 +260,14 @@ class ImportRun:
             await self._producer.close(timeout=0.0)
         return [outcome]
 
-    async def _settle(self, names: Sequence[str]) -> list[str]:
+    async def _settle(self, names: Sequence[str], *, is_damaged: bool) -> list[str]:
         """Wait for the last records, and return messages on the lines and files written."""
         assert self._job is not None
         await self._job.close()
         told = [self._job.told()]
+        if is_damaged and self._job.acknowledged:
+            written = counted(self._job.acknowledged, "record")
+            told = [f"{written} from it were written, and any of them may be wrong"]
         if self._finished:
             done = "written" if self._has_acks else "sent"
             earlier = (
@@ -201,13 +289,17 @@ class ImportRun:
             self._uncommitted.append(records)
         elif self._on_written is not None:
             self._on_written(records)
+        if self._is_progress_due():
+            rate = self.records / (self._shown - self._started)
+            show_progress(f"{self.records:,} records, {rate:,.0f}/s")
+
+    def _is_progress_due(self) -> bool:
         now = time.monotonic()
         is_due = now - self._started >= _SHOW_AFTER and now - self._shown >= _SHOW_EVERY
         if is_due and sys.stderr.isatty():
             self._shown = now
-            show_progress(
-                f"{self.records:,} records, {self.records / (now - self._started):,.0f}/s"
-            )
+            return True
+        return False
 
     def _tell(self, note: str) -> None:
         self._hide_progress()
@@ -224,3 +316,11 @@ class ImportRun:
             print_json({**written, "seconds": round(seconds, 3)})
         elif sys.stderr.isatty():
             echo(f"{counted(self.records, 'record')} in {seconds:.1f} s", err=True)
+
+
+def _fits_and(is_plain: Callable[[bytes], bool], size: int, text: bytes) -> bool:
+    return len(text) <= size and is_plain(text)
+
+
+def _source(name: str) -> int | str:
+    return sys.stdin.fileno() if name == STANDARD_INPUT else name

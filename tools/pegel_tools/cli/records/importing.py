@@ -17,6 +17,7 @@ from pegel.producer.partitioner import grouped
 from pegel.text.plurals import counted, joined, span
 from pegel_tools.cli.records.input_lines import InputLines
 from pegel_tools.cli.records.portions import Portions
+from pegel_tools.cli.records.topic_checks import TopicChecks, line_numbers
 from pegel_tools.cli.shared.options import arguments_checked
 
 if TYPE_CHECKING:
@@ -45,16 +46,20 @@ class _Sent(NamedTuple):
         through: once these are acknowledged, all lines up to this one are; 0 if others are needed
             too.
         last: the last of these lines.
-        longest: the number of the longest line.
         numbers: the line of each record in ``columns``; empty if that is not known.
     """
 
     delivery: ManyDelivery
     through: int
     last: int
-    longest: int
     columns: Columns
     numbers: Sequence[int]
+
+    def longest(self) -> int:
+        """The line of the largest record."""
+        records = _records(self.columns.keys or (), self.columns.values, range(len(self.numbers)))
+        sizes = [len(key or b"") + len(value or b"") for key, value in records]
+        return self.numbers[sizes.index(max(sizes))] if sizes else 0
 
     def may_be_partly_written(self) -> bool:
         """If a broker refused some records of a call, other batches may still be written."""
@@ -82,14 +87,6 @@ def _records(
     return [(keys[i] if i < len(keys) else None, values[i]) for i in indexes]
 
 
-def _line_numbers(chunk: list[bytes], before: int, records: int) -> Sequence[int]:
-    """The line of each record, or nothing if in doubt. Some formats skip blank lines."""
-    if records == len(chunk):
-        return range(before + 1, before + 1 + records)
-    numbers = [number for number, line in enumerate(chunk, before + 1) if line.strip()]
-    return numbers if len(numbers) == records else ()
-
-
 def _name_lines(numbers: Sequence[int]) -> str:
     """``line 5``, or ``lines 5, 7 to 9 and 12``."""
     runs: list[range] = []
@@ -100,6 +97,20 @@ def _name_lines(numbers: Sequence[int]) -> str:
     if more := sum(map(len, runs[_RUNS_MAX:])):
         names.append(f"{more:,} more")
     return f"{'lines' if len(numbers) > 1 else 'line'} {joined(names)}"
+
+
+async def valid_records(
+    split: Split, checks: TopicChecks | None, lines: list[bytes], before: int
+) -> tuple[list[bytes], Columns, WrongLineError | None]:
+    """Return the lines before the first wrong one, their records, and what is wrong."""
+    wrong = None
+    while True:
+        try:
+            if checks is None:
+                return lines, split(lines, before), wrong
+            return lines, await checks.records(split, lines, before), wrong
+        except WrongLineError as error:
+            wrong, lines = error, lines[: error.line - before - 1]
 
 
 class Import:
@@ -122,7 +133,9 @@ class Import:
         on_written: Callable[[OffsetRange], None] = lambda _: None,
         has_acks: bool = True,
         portions: Portions | None = None,
+        checks: TopicChecks | None = None,
     ) -> None:
+        self._checks = checks
         self._portions = portions or Portions()
         self._outcome = "is written" if has_acks else "is sent (--acks 0 confirms nothing)"
         self._on_written = on_written
@@ -190,22 +203,15 @@ class Import:
         return None
 
     async def _write_portion(self, portion: list[bytes], before: int) -> PegelError | None:
-        wrong: WrongLineError | None = None
         began = time.monotonic()
-        try:
-            columns = self._split(portion, before)
-        except WrongLineError as error:
-            wrong, portion = error, portion[: error.line - before - 1]
-            columns = self._split(portion, before)
+        portion, columns, wrong = await valid_records(self._split, self._checks, portion, before)
         self._portions.on_parsed(len(portion), columns, began, time.monotonic())
-        lengths = list(map(len, portion))
-        self.size += sum(lengths)
+        self.size += sum(map(len, portion))
         if columns.values:
             calls, through = len(self._unchecked), before + len(portion)
-            longest = before + 1 + lengths.index(max(lengths))
-            numbers = _line_numbers(portion, before, len(columns.values))
+            numbers = line_numbers(portion, before, len(columns.values))
             try:
-                await self._send(columns, numbers, through, longest)
+                await self._send(columns, numbers, through)
             except (asyncio.CancelledError, PegelError) as error:
                 if isinstance(error, asyncio.CancelledError) or len(self._unchecked) > calls:
                     self.sent = self._in_doubt = through
@@ -213,12 +219,10 @@ class Import:
             self.sent = through
         return wrong
 
-    async def _send(
-        self, columns: Columns, numbers: Sequence[int], through: int, longest: int
-    ) -> None:
+    async def _send(self, columns: Columns, numbers: Sequence[int], through: int) -> None:
         """Make one call per partition that the records name, or a single one if they name none."""
         if self._partition is not None or columns.partitions is None:
-            await self._send_to(self._partition, columns, numbers, through, through, longest)
+            await self._send_to(self._partition, columns, numbers, through, through)
             return
         chosen = grouped(columns.partitions)
         # Begin with the highest partition: if it exists, all do, and nothing is sent before that is
@@ -230,16 +234,7 @@ class Import:
             if len(chosen) > 1:
                 records = columns.of(chosen[partition])
                 lines = [numbers[index] for index in chosen[partition]] if numbers else ()
-            try:
-                await self._send_to(partition, records, lines, done, through, longest)
-            except PegelError as error:
-                if partition is None or not str(error).endswith(f", not {partition}"):
-                    raise
-                raise PegelError(
-                    f"{error}, which the input names; give it as many partitions as the original "
-                    f"has (`pegel topics grow {self._topic} --partitions N`, at least "
-                    f"{partition + 1}), or write everything to one partition with --partition 0"
-                ) from None
+            await self._send_to(partition, records, lines, done, through)
 
     async def _send_to(
         self,
@@ -248,7 +243,6 @@ class Import:
         numbers: Sequence[int],
         through: int,
         last: int,
-        longest: int,
     ) -> None:
         now = time.time_ns() // 1_000_000
         timestamps = [now if at is None else at for at in columns.timestamps or ()]
@@ -261,7 +255,7 @@ class Import:
                 partition=partition,
                 timestamps=unchanged_timestamps(timestamps) or None,
             )
-        self._unchecked.append(_Sent(delivery, through, last, longest, columns, numbers))
+        self._unchecked.append(_Sent(delivery, through, last, columns, numbers))
 
     async def _check(self) -> None:
         sent = self._unchecked[0]
@@ -269,7 +263,7 @@ class Import:
             result = await sent.delivery
         except PegelError as error:
             if isinstance(error, RecordTooLargeError):
-                self._too_large = self._too_large or sent.longest
+                self._too_large = self._too_large or sent.longest()
             # The user knows lines, not the calls that this command makes.
             notes = getattr(error, "__notes__", ())
             error.__notes__ = [note for note in notes if "records of the call" not in note]

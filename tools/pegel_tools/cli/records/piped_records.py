@@ -1,6 +1,7 @@
 """Keeps a group from committing records that are still in the pipe of standard output.
 
 A write succeeds as soon as the pipe has room, so the pipe is asked how many bytes it still holds.
+The same goes for a pair of sockets, which Node.js and the Korn shell use as a pipe.
 Readers such as ``head`` take far more than they use and then leave, so what a reader has taken just
 before it left does not count either.
 """
@@ -11,6 +12,7 @@ import asyncio
 import fcntl
 import os
 import select
+import socket
 import stat
 import sys
 import termios
@@ -53,10 +55,10 @@ class PipedRecords:
         self._taken: deque[tuple[float, int]] = deque()
         self._is_broken = False
         self._pipe: select.poll | None = None
-        with suppress(OSError, ValueError):  # the output may have no file descriptor
-            if stat.S_ISFIFO(os.fstat(sys.stdout.fileno()).st_mode):
-                self._pipe = select.poll()
-                self._pipe.register(sys.stdout.fileno(), select.POLLOUT)
+        self._is_socket = stat.S_ISSOCK(mode := _output_mode())
+        if self._is_socket or stat.S_ISFIFO(mode):
+            self._pipe = select.poll()
+            self._pipe.register(sys.stdout.fileno(), select.POLLOUT)
 
     def write(
         self, tp: TopicPartition, offsets: Sequence[int], lines: Callable[[int], bytes]
@@ -66,11 +68,12 @@ class PipedRecords:
         start, end = self._written, self._written + len(data)
         batch = _Written(start, end, tp, offsets, lambda count: len(lines(count)))
         try:
-            sys.stdout.buffer.write(data)
-            sys.stdout.buffer.flush()
-        except BrokenPipeError:
+            _write_all(data)
+        except OSError as error:
             self._is_broken = True
             self._undelivered.append(batch)
+            if isinstance(error, ConnectionResetError):
+                raise BrokenPipeError from None
             raise
         if self._has_group and self._pipe is not None:
             self._written = end
@@ -81,9 +84,13 @@ class PipedRecords:
         if self._pipe is None:
             return
         now = time.monotonic()
-        is_closed = any(what & (select.POLLERR | select.POLLHUP) for _, what in self._pipe.poll(0))
-        if self._undelivered:
-            self._taken.append((now, self._written - _unread_bytes()))
+        unread = self._unread_bytes() if self._undelivered else None
+        events = sum(what for _, what in self._pipe.poll(0))
+        is_closed = bool(events & (select.POLLERR | select.POLLHUP))
+        # A socket whose reader leaves discards the unread bytes, and reports an error for that.
+        has_discarded = self._is_socket and (self._is_broken or events & select.POLLERR)
+        if unread is not None and not has_discarded:
+            self._taken.append((now, self._written - unread))
         if not (is_closed and reader_stays):
             while self._taken and self._taken[0][0] <= now - reader_stays:
                 self.delivered = max(self.delivered, self._taken.popleft()[1])
@@ -103,6 +110,14 @@ class PipedRecords:
                 found[batch.partition] = batch.offsets[whole]
         return found
 
+    def _unread_bytes(self) -> int:
+        """A socket counts its own overhead too, so its reader may seem to have got less."""
+        output = sys.stdout.fileno()
+        request = termios.TIOCOUTQ if self._is_socket else termios.FIONREAD
+        count = int.from_bytes(fcntl.ioctl(output, request, bytes(4)), sys.byteorder)
+        # Linux answers FIONREAD at either end of a pipe; macOS gives the number as the file's size.
+        return max(count, os.fstat(output).st_size)
+
     # -- for the client's outbox
 
     @property
@@ -121,8 +136,26 @@ class PipedRecords:
                 self.check()
 
 
-def _unread_bytes() -> int:
-    """Linux answers FIONREAD at either end of a pipe; macOS gives the number as the file's size."""
-    output = sys.stdout.fileno()
-    count = int.from_bytes(fcntl.ioctl(output, termios.FIONREAD, bytes(4)), sys.byteorder)
-    return max(count, os.fstat(output).st_size)
+def _write_all(data: bytes) -> None:
+    """With PYTHONUNBUFFERED, a write takes only a part if a signal comes or the disk fills up."""
+    output, rest = sys.stdout.buffer, memoryview(data)
+    while rest:
+        if not (count := output.write(rest)):  # The reader has made its pipe non-blocking.
+            select.select([], [output], [])
+        rest = rest[count or 0 :]
+    output.flush()
+
+
+def _output_mode() -> int:
+    try:
+        return os.fstat(sys.stdout.fileno()).st_mode
+    except (OSError, ValueError):  # the output may have no file descriptor
+        return 0
+
+
+def hides_its_reader() -> bool:
+    """Whether the output is a socket that cannot tell how much its reader has taken."""
+    if not stat.S_ISSOCK(_output_mode()):
+        return False
+    with socket.socket(fileno=os.dup(sys.stdout.fileno())) as output:
+        return output.family != socket.AF_UNIX or sys.platform != "linux"

@@ -1,4 +1,4 @@
-"""Turns records into what ``pegel consume`` prints, and selects those with certain keys."""
+"""Turns records into what ``pegel consume`` prints, and selects them by key or header."""
 
 from __future__ import annotations
 
@@ -65,7 +65,35 @@ def _instead(column: Sequence[bytes | None], said: Sequence[str | None]) -> list
     ]
 
 
-def find_keys(batch: ConsumerBatch, keys: Sequence[str], said: DecodedColumns | None) -> list[int]:
+class Wanted(NamedTuple):
+    """A record needs one of the ``keys``, if there are any, and one value of each header's name."""
+
+    keys: Sequence[str] = ()
+    headers: Sequence[tuple[str, str]] = ()
+
+    @property
+    def is_all(self) -> bool:
+        return not self.keys and not self.headers
+
+    def find(self, batch: ConsumerBatch, said: DecodedColumns | None) -> Sequence[int]:
+        """Return the indexes of the wanted records."""
+        found: Sequence[int] = (
+            _find_keys(batch, self.keys, said) if self.keys else range(len(batch))
+        )
+        column = batch.headers
+        for name in dict(self.headers):
+            pairs = {(name, os.fsencode(value)) for each, value in self.headers if each == name}
+            found = [index for index in found if not pairs.isdisjoint(column[index])]
+        return found
+
+    def __str__(self) -> str:
+        headers = [f"{name}={value}" for name, value in self.headers]
+        parts = [f"the key {' or '.join(map(repr, self.keys))}"] * bool(self.keys)
+        parts += [f"the header {', '.join(map(repr, headers))}"] * bool(headers)
+        return " and ".join(parts)
+
+
+def _find_keys(batch: ConsumerBatch, keys: Sequence[str], said: DecodedColumns | None) -> list[int]:
     """Return the indexes of the records with these keys, as bytes or decoded with a schema."""
     wanted = set(map(os.fsencode, keys))
     if said is None:

@@ -5,23 +5,26 @@ from __future__ import annotations
 import os
 import shlex
 import sys
-from collections.abc import Callable
-from functools import partial
-from typing import TYPE_CHECKING, Literal, cast
+from collections.abc import Callable, Mapping
+from functools import cache, partial
+from typing import TYPE_CHECKING, Any, Literal, cast
 
 import click
 
 from pegel.producer.lines import Columns, PlainLines, Split
 from pegel.text.parsing.ack_modes import parse_acks
 from pegel_tools.cli.records.csv_input import (
-    SEPARATORS,
-    WholeRows,
     is_csv_name,
-    without_csv_syntax,
+    is_plain,
+    is_tsv_name,
+    refusing_long_rows,
+    whole_rows,
+    with_csv_keys,
     without_empty_rows,
 )
+from pegel_tools.cli.records.csv_rows import SEPARATORS
 from pegel_tools.cli.records.garbage import collect_less_often
-from pegel_tools.cli.records.input_lines import BYTES, STANDARD_INPUT, InputLines
+from pegel_tools.cli.records.input_lines import BYTES, STANDARD_INPUT, Reading
 from pegel_tools.cli.shared.options import (
     cluster_options,
     connect,
@@ -39,6 +42,14 @@ if TYPE_CHECKING:
     from pegel.types import OffsetRange
 
 _FIRST_FILE = f"{__name__}.first_file"
+
+
+class _Partitioner(click.Choice):  # type: ignore[type-arg]
+    """Also takes librdkafka's names, which differ only in where records without a key go."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        name = str(value).lower().removesuffix("_random").replace("consistent", "crc32")
+        return super().convert(name if name in self.choices else value, param, ctx)
 
 
 def _known_encoding(
@@ -124,6 +135,24 @@ def _check_files(topic: str, files: tuple[str, ...]) -> None:
             raise click.UsageError(f"you have no permission to read {name!r}")
 
 
+def _check_table_options(given: Mapping[str, Any]) -> None:
+    """Refuse the options that contradict --csv or --key-field."""
+    if not given["as_csv"] and given["key_field"] is None:
+        return
+    option = "--csv" if given["as_csv"] else "--key-field"
+    for is_given, why in (
+        (given["key_separator"] is not None, "takes no --key-separator: --key-field names the key"),
+        (given["json_lines"], "is not for the lines of `pegel consume`: leave out --json-lines"),
+        (given["one_record"], "makes a record of each row or line: leave out --one-record"),
+        (given["tombstones"], "writes no empty values: to delete keys, write `KEY:` with -K : -Z"),
+        (given["as_csv"] and given["encoding"] == BYTES, "reads text: leave out --encoding bytes"),
+    ):
+        if is_given:
+            raise click.UsageError(f"{option} {why}")
+    if given["key"] is not None and given["key_field"] is not None:
+        raise click.UsageError("give only one of --key and --key-field")
+
+
 @click.command()
 @click.argument("topic", required=False, metavar="TOPIC", callback=_topic)
 @click.argument(
@@ -144,6 +173,19 @@ def _check_files(topic: str, files: tuple[str, ...]) -> None:
     help="Short for --key-separator, if S has no letters or digits.",
 )
 @click.option("--key", metavar="KEY", help="Give every record this key.")
+@click.option(
+    "--key-field",
+    metavar="NAME",
+    help="Take the key from this column of --csv, or from this field of your own JSON Lines, which "
+    "are written unchanged.",
+)
+@click.option(
+    "--csv",
+    "as_csv",
+    is_flag=True,
+    help="The input is a table with a header row, separated by commas, semicolons or tabs. Write "
+    "each row as a JSON object of strings.",
+)
 @click.option(
     "-Z",
     "--tombstones",
@@ -180,6 +222,13 @@ def _check_files(topic: str, files: tuple[str, ...]) -> None:
     "mark says; without one, unchanged]",
 )
 @partition_option("Write to this partition. [default: chosen by key; without a key, spread evenly]")
+@click.option(
+    "--partitioner",
+    type=_Partitioner(["murmur2", "crc32"], case_sensitive=False),
+    help="How a key chooses its partition: murmur2 as in Java and Pegel's client, or crc32 as in "
+    "confluent-kafka and kcat. Also from `partitioner` in the file of -F. [default: murmur2, but a "
+    "tombstone fails if its key is only where crc32 puts it]",
+)
 @click.option(
     "--acks",
     type=AckChoice(["0", "1", "all"]),
@@ -240,18 +289,23 @@ def produce(
     print_offsets: bool,
     as_json: bool,
     tombstones: bool = False,
+    as_csv: bool = False,
+    key_field: str | None = None,
+    partitioner: Literal["murmur2", "crc32"] | None = None,
     adapt: Callable[[Split], Split] | None = None,  # for an add-on that extends this command
 ) -> None:
     """Write each line of the FILEs, or of standard input, to TOPIC as a record.
 
     A file that ends in .gz is unpacked, and in one that ends in .csv or .tsv, each row is a record.
-    If the command ends early, because of an invalid line or Ctrl-C, it says which lines were
-    written.
+    Files are checked before anything is written. If the command ends early, because of an invalid
+    line in a pipe or Ctrl-C, it says which lines were written.
 
     \b
     seq 1000 | pegel produce numbers
     echo "alice:10 euros" | pegel produce payments --key-separator :
     echo "alice:" | pegel produce accounts --key-separator : --tombstones
+    pegel produce customers --csv --key-field id customers.csv
+    pegel produce orders --key-field order_id orders.jsonl
     pegel produce photos --one-record --key cat --print-offsets < cat.jpg
     pegel produce logs --compression zstd app.log.1.gz app.log
     pegel produce orders --transaction --rate 10k orders.txt
@@ -274,6 +328,7 @@ def produce(
             "--key and --one-record take the input as values: leave out --key-separator and "
             "--json-lines"
         )
+    _check_table_options(click.get_current_context().params)
     if print_offsets and acks == "0":
         raise click.UsageError("with --acks 0, no broker reports offsets: use --acks 1 or all")
     separator = None
@@ -288,33 +343,62 @@ def produce(
             "tombstones without keys delete nothing: to delete a key, write the line `KEY:` "
             "with `--key-separator :`; null values without keys need --json-lines"
         )
-    if json_lines:
-        from pegel_tools.cli.records.json_input import BulkJsonLines
+    may_be_csv = not (as_csv or json_lines or one_record or encoding == BYTES) and key_field is None
+    csv_separator = separator.decode() if separator and separator.decode() in SEPARATORS else None
 
-        split: Split = BulkJsonLines(headers)
-    else:
-        split = PlainLines(separator, headers)
-    may_be_csv = not (json_lines or one_record or encoding == BYTES)
-    if may_be_csv and separator is not None and separator in SEPARATORS:
-        split = without_csv_syntax(split, separator)
-    if key is not None:
-        split = _with_key(split, os.fsencode(key))
-    if tombstones:
-        split = _with_tombstones(split)
-    if adapt is not None:
-        split = adapt(split)
+    @cache  # An add-on may register a schema.
+    def split_of(*, is_csv: bool) -> Split:
+        split: Split = PlainLines(separator, headers)
+        if json_lines:
+            from pegel_tools.cli.records.json_input import BulkJsonLines
 
-    def open_input(name: str) -> tuple[InputLines, Split]:
-        is_csv = may_be_csv and is_csv_name(name)
-        lines = InputLines(
-            sys.stdin.fileno() if name == STANDARD_INPUT else name,
-            encoding or (BYTES if one_record else None),
-            whole=one_record,
-            csv=is_csv,
+            split = BulkJsonLines(headers)
+        elif key_field is not None:
+            from pegel_tools.cli.records.key_field import KeyedJson
+
+            split = KeyedJson(key_field, headers)
+        elif may_be_csv and csv_separator is not None:
+            split = with_csv_keys(split, csv_separator, is_csv=is_csv)
+        if key is not None:
+            split = _with_key(split, os.fsencode(key))
+        if tombstones:
+            split = _with_tombstones(split)
+        if adapt is not None:
+            split = adapt(split)
+        return without_empty_rows(split) if is_csv else split
+
+    def format_of(name: str, first_line: int, tell: Callable[[str], None]) -> tuple[Reading, Split]:
+        reading = Reading(
+            encoding or (BYTES if one_record else None), one_record, as_csv, first_line=first_line
         )
-        if is_csv:
-            return lines, without_empty_rows(split)
-        return lines, WholeRows(split) if may_be_csv else split
+        if as_csv:
+            from pegel_tools.cli.records.csv_table import table_lines
+
+            convert = partial(
+                table_lines,
+                is_tsv=is_tsv_name(name),
+                key_field=key_field,
+                first_line=first_line,
+                tell=tell if name == STANDARD_INPUT else lambda note: tell(f"{name}: {note}"),
+            )
+        elif may_be_csv and is_csv_name(name):
+            convert = partial(
+                whole_rows, separator=csv_separator, is_tsv=is_tsv_name(name), first_line=first_line
+            )
+        elif may_be_csv:
+            convert = partial(refusing_long_rows, first_line=first_line)
+        else:
+            return reading, split_of(is_csv=False)
+        # Without its separator, the quotes of a .csv file cannot be judged at a glance.
+        if may_be_csv and not (tombstones or adapt) and (csv_separator or not has_rows(name)):
+            reading = reading._replace(is_plain=partial(is_plain, separator=separator))
+        return reading._replace(convert=convert), split_of(is_csv=has_rows(name))
+
+    def has_rows(name: str) -> bool:
+        return as_csv or (may_be_csv and is_csv_name(name))
+
+    for name in files or (STANDARD_INPUT,):  # A schema's errors come before the connection.
+        split_of(is_csv=has_rows(name))
 
     async def work() -> None:
         from pegel_tools.cli.records.import_run import ImportRun
@@ -324,6 +408,7 @@ def produce(
                 client,
                 topic,
                 partition=partition,
+                partitioner=partitioner,
                 acks=parse_acks(acks),
                 compression=cast(Literal["none", "gzip", "snappy", "lz4", "zstd"], compression),
                 rate=rate,
@@ -331,7 +416,7 @@ def produce(
                 timeout=timeout,
                 on_written=partial(_print_offsets, as_json=as_json) if print_offsets else None,
             )
-            problem = await imports.write(files or (STANDARD_INPUT,), open_input, from_line)
+            problem = await imports.write(files or (STANDARD_INPUT,), format_of, from_line)
         if problem:
             fail(problem)
         if tombstones and key is not None and not imports.records:

@@ -43,12 +43,35 @@ class _CommandConfig(ConnectionOption):
         self, ctx: click.Context, opts: dict[str, Any], path: str, found: ClientProperties
     ) -> None:
         ctx.meta[__name__] = found
+        if any(option.name == "partitioner" for option in ctx.command.params):
+            self._take(ctx, opts, found, "partitioner", "partitioner")
         if found.bootstrap:
             # As a default, it would lose against PEGEL_BOOTSTRAP, which may be another cluster.
             opts.setdefault("bootstrap", found.bootstrap)
         elif "bootstrap" not in opts and not _has_bootstrap_variable(ctx):
             problem = f"{path} has no bootstrap.servers: add them, or give --bootstrap"
             raise click.BadParameter(problem, ctx, self)
+
+    def _take(
+        self,
+        ctx: click.Context,
+        opts: dict[str, Any],
+        found: ClientProperties,
+        setting: str,
+        name: str,
+    ) -> None:
+        """Use a setting of the file as the option ``name``, unless that was typed."""
+        value = found.unused.pop(setting, None)
+        if value is None or name in opts:
+            return
+        opts[name] = value.strip()
+        # Click would blame a wrong value on an option that the user has not typed.
+        option = next(each for each in ctx.command.params if each.name == name)
+        try:
+            option.type.convert(opts[name], option, ctx)
+        except click.BadParameter as error:
+            problem = f"{found.path}: {setting}: {error.message}"
+            raise click.BadParameter(problem, ctx, self) from None
 
     def _read(self, ctx: click.Context, path: str) -> ClientProperties:
         from pegel_tools.cli.shared.client_properties import read_client_properties
@@ -81,16 +104,9 @@ class ProducerConfig(_CommandConfig):
         self, ctx: click.Context, opts: dict[str, Any], path: str, found: ClientProperties
     ) -> None:
         for setting, name in self._options.items():
-            value = found.unused.pop(setting, None)
-            if value is None or name in opts or self._alternatives.get(name) in opts:
-                continue
-            opts[name] = value.strip()
-            # Click would blame a wrong value on an option that the user has not typed.
-            option = next(each for each in ctx.command.params if each.name == name)
-            try:
-                option.type.convert(opts[name], option, ctx)
-            except click.BadParameter as error:
-                raise click.BadParameter(f"{path}: {setting}: {error.message}", ctx, self) from None
+            if self._alternatives.get(name) in opts:
+                found.unused.pop(setting, None)
+            self._take(ctx, opts, found, setting, name)
         if found.bootstrap or found.login or found.tls:
             if "command_config" in opts:
                 problem = f"{path} also says how to connect: leave --command-config out"

@@ -231,10 +231,12 @@ def run(work: Coroutine[None, None, None], *, interrupt_code: int = 1) -> None:
     Args:
         interrupt_code: exit code after Ctrl-C or SIGTERM: 0 if that is the command's normal end.
     """
+    import uvloop
+
     from pegel.errors import PegelError
 
     try:
-        with asyncio.Runner(loop_factory=_loop_factory()) as runner:
+        with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
             runner.run(interrupted_by_sigterm(_suggesting_names(work)))
     except PegelError as error:
         fail(explain(error))
@@ -261,14 +263,6 @@ async def _suggesting_names(work: Coroutine[None, None, None]) -> None:
             async with context.meta[_RECONNECT]() as client:  # the command has closed its own
                 message = await with_near_name(client, message)
         raise PegelError(message) from None
-
-
-def _loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
-    try:
-        import uvloop
-    except ImportError:
-        return None
-    return uvloop.new_event_loop
 
 
 def explain(error: Exception) -> str:
