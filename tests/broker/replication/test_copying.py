@@ -67,6 +67,7 @@ class Following:
             call_later=lambda *timer: self.timers.append(timer), call_soon=lambda call: call()
         )
         self.copier.add(self.replica)
+        self.log.on_log_start = self.replica.on_copied  # as ``LocalReplica`` relays it
         self.partition = self.session.partitions[KEY]
 
     def receive(self, *, asked: int = 6, after_others: int = 1, **fields) -> int:

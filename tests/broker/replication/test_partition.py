@@ -9,7 +9,8 @@ import pytest
 
 from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
-from pegel_broker.replication.partition.isr import ReplicaProgress
+from pegel_broker.replication.partition.follower_links import FollowerLinks
+from pegel_broker.replication.partition.isr import JOIN_SECONDS, ReplicaProgress
 from pegel_broker.replication.partition.partition import (
     Follower,
     Idle,
@@ -378,3 +379,82 @@ def test_only_a_follower_that_began_to_sync_in_the_isr_counts_as_stalled():
     assert core.stalled_followers(since=2.0, stored_offset=10) == [2]
     assert core.on_stored(3.0, 2, 52, 10, 10, 10)
     assert core.stalled_followers(since=4.0, stored_offset=10) == []
+
+
+class Trailing:
+    """Follower 3 is outside the ISR, and fetches a round trip behind steady writes."""
+
+    def __init__(self, round_trip=0.2):
+        self.core, self.links = _leader(isr=(1, 2)), FollowerLinks(2.5, LAG)
+        self.now, self.end, self.round_trip = 0.0, 0, round_trip
+        self.sent = 0  # the log end at its latest fetch
+
+    def step(self, *, fetches=True):
+        """Write for a round trip, and return the ISR that the leader then wants."""
+        self.now, self.end = self.now + self.round_trip, self.end + 10
+        _fetch(self.core, self.now, 2, self.end, self.end)
+        self.core.advance(self.end, 2)
+        if fetches:
+            _fetch(self.core, self.now, 3, self.sent, self.end)
+            self.sent = self.end
+        wanted = self.core.wanted_isr(self.now, self.end, LAG, links=self.links)
+        if wanted is None:
+            for follower in self.core.await_joining(self.now, self.end, LAG, self.links):
+                self.links.on_join_failed(follower, self.now)
+            self.core.advance(self.end, 2)
+        return wanted
+
+
+@pytest.mark.parametrize("round_trip", [0.001, 0.2, 1.5])
+def test_the_high_watermark_waits_for_a_follower_that_is_about_to_join(round_trip) -> None:
+    trailing = Trailing(round_trip)
+    assert [trailing.step() for _ in range(3)] == [None, None, (1, 2, 3)]
+
+
+def test_the_high_watermark_does_not_wait_for_a_follower_with_a_backlog() -> None:
+    trailing = Trailing()
+    for offset in range(20):
+        trailing.sent = offset
+        assert trailing.step() is None
+        assert trailing.core.high_watermark == trailing.end
+
+
+def test_a_follower_that_fails_to_join_holds_writes_up_ever_more_rarely() -> None:
+    trailing, waits = Trailing(), []
+    while trailing.now < 300:
+        trailing.step(fetches=not trailing.core.state.joining)
+        if trailing.core.high_watermark < trailing.end:
+            waits.append(trailing.now)
+    assert 0 < len(waits) * trailing.round_trip < 8 * (JOIN_SECONDS + trailing.round_trip)
+    assert not [at for at in waits if 160 < at < 260]
+
+
+@pytest.mark.parametrize("reason", ["full", "fenced"])
+def test_the_wait_for_a_joining_follower_ends_with_its_failure(reason) -> None:
+    trailing, eligible = Trailing(), {1, 2, 3}
+    trailing.core._may_be_in_sync = lambda broker, _epoch: broker in eligible
+    trailing.step()
+    trailing.step()
+    assert trailing.core.state.joining
+    if reason == "full":
+        trailing.links.full.add(3)
+    else:
+        eligible.remove(3)
+    trailing.step(fetches=False)
+    assert trailing.core.high_watermark == trailing.end
+
+
+@pytest.mark.parametrize(("isr", "is_awaited"), [((1, 2), False), ((1,), True)])
+def test_a_slow_follower_is_waited_for_only_by_a_leader_that_is_alone(isr, is_awaited) -> None:
+    core, links = _leader(isr), FollowerLinks(2.5, LAG)
+    links.slow = {3: "is slow"}
+    _fetch(core, 0.1, 3, 0, 10)
+    _fetch(core, 0.2, 3, 10, 20)
+    core.await_joining(0.2, 20, LAG, links)
+    assert (3 in core.state.joining) is is_awaited
+
+
+def test_a_late_fetch_is_older_if_any_of_its_offsets_is() -> None:
+    progress = ReplicaProgress(0.0, log_end_offset=9, stored_offset=8, log_start_offset=5)
+    assert all(progress.is_ahead_of(*late) for late in [(8, 8, 5), (9, 7, 5), (9, 8, 0)])
+    assert not any(progress.is_ahead_of(*new) for new in [(9, 8, 5), (9, 9, 5), (10, 8, 5)])

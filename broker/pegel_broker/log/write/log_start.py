@@ -40,7 +40,7 @@ _log = logging.getLogger("pegel.broker")
 class LogStart:
     """Raises a log's start offset, and removes the segments below that offset.
 
-    ``on_log_start()`` is called whenever the start offset has moved.
+    ``on_log_start()`` is called whenever the start offset has moved, or has been saved.
     """
 
     __slots__ = ("_checkpoints", "_directory", "_on_log_start", "_state", "_unremoved", "_writer")
@@ -92,6 +92,7 @@ class LogStart:
         def saved() -> None:
             if is_same_log():
                 state.saved_start_offset = max(state.saved_start_offset, offset)
+                self._on_log_start()
             done()
 
         self._directory.run_phases(state.folder, mark, marked, makes_room=True)

@@ -324,29 +324,30 @@ class FollowerReader(FetchReader):
         if self._diverges(item, log, result):
             return result
         in_sync = follower in core.state.isr
+        is_awaited = in_sync or follower in core.state.joining
         if item.fetch_offset != log.log_end_offset:
             if item.max_bytes == NO_ROOM_BYTES == self.plan.max_bytes:
                 # The follower's disk is full, so send no records. Do an empty read anyway, because
                 # it returns an error if the follower's fetch offset has been deleted here.
                 self._add_records(number, item, replica.log, result, limit=item.fetch_offset)
-            elif in_sync or not replica.throttled_as_leader:
-                # In-sync followers always get the newest batches from memory, because producers
-                # wait for those followers. This holds even if slow consumers have used up the
-                # memory that is allowed for responses.
+            elif is_awaited or not replica.throttled_as_leader:
+                # A follower for which producers wait always gets the newest batches from memory,
+                # even if slow consumers have used up the memory that is allowed for responses.
                 self._add_records(
                     number,
                     item,
                     replica.log,
                     result,
                     limit=log.log_end_offset,
-                    all_in_memory=in_sync,
+                    all_in_memory=is_awaited,
                 )
             else:
                 self._add_throttled(number, item, replica.log, result)
             if result.error:
                 return result
             result.is_unawaited = not (replica.is_last_write_awaited or replica.is_awaited)
-        if item.fetch_offset < core.state.followers[follower].log_end_offset:
+        progress = core.state.followers[follower]
+        if progress.is_ahead_of(item.fetch_offset, item.stored_offset, item.log_start_offset):
             self.regressed.append(replica)
         self._acknowledge(item, replica, in_sync=in_sync)
         if core.high_watermark > committed:

@@ -93,6 +93,8 @@ class AlterPartitionManager:
         # The followers that are outside an ISR and have a ``Trouble``. The timer watches them,
         # because an idle partition has no fetch that would let them rejoin.
         self._kept_out: set[int] = set()
+        # The partitions whose high watermark waits for a follower to join. The timer ends the wait.
+        self._joining: dict[LocalReplica, None] = {}
         self._failed = False  # Whether an error has occurred in the current round of checks.
         self._task = asyncio.create_task(self._run(), name="isr-sync")
 
@@ -112,6 +114,7 @@ class AlterPartitionManager:
         for broker in sorted(self._gone - before):
             self._pace.on_gone(broker)
         if self._gone - before:
+            self._consider_joining()
             now_ms = self._clock.wall_ms()
             for replica in self._partitions.unsorted():
                 if replica.is_in_use(now_ms):
@@ -131,8 +134,13 @@ class AlterPartitionManager:
 
     def on_troubled_follower(self) -> None:
         """Check the ISRs, so that producers need not wait for a follower with a ``Trouble``."""
+        self._consider_joining()
         for replica in self._lagging:
             self._consider_if_waiting(replica)
+
+    def _consider_joining(self) -> None:
+        for replica in self._joining:
+            self.consider(replica)
 
     def _consider_if_waiting(self, replica: LocalReplica) -> None:
         """Check the ISR if it has a broker that is gone, or has a ``Trouble``."""
@@ -164,6 +172,7 @@ class AlterPartitionManager:
     def forget(self, replica: LocalReplica) -> None:
         self._considered.pop(replica, None)
         self._lagging.pop(replica, None)
+        self._joining.pop(replica, None)
 
     async def close(self) -> None:
         if self._look_timer is not None:
@@ -189,8 +198,9 @@ class AlterPartitionManager:
             self.on_broker_eligible(follower)
         if now >= self._lag_check_at:
             self._check_lag()
+        self._consider_joining()
         self._look_timer = None
-        if self._lagging or self._kept_out:
+        if self._lagging or self._kept_out or self._joining:
             self._look_soon()
 
     def _look_at_links(self) -> None:
@@ -229,7 +239,7 @@ class AlterPartitionManager:
                 self._wake.clear()
             self._failed = False
             self._look_at_links()
-            items = [i for h in considered if (i := self._guard(h, self._propose)) is not None]
+            items = [i for h in considered if (i := self._guard(h, self._review)) is not None]
             _tell(items)
             while items:
                 request = AlterPartitionRequest(
@@ -270,6 +280,23 @@ class AlterPartitionManager:
             self._failed = True
             _log.exception("cannot maintain the ISR of %s", replica.name)
             return None
+
+    def _review(self, replica: LocalReplica) -> tuple[LocalReplica, AlterPartitionItem] | None:
+        """Propose the ISR that is due, and decide which other followers writes wait for."""
+        proposal = self._propose(replica)
+        core, now, end = replica.core, self._clock.monotonic(), replica.log.log_end_offset
+        for follower in core.await_joining(now, end, self._lag_time_max, self._links):
+            self._links.on_join_failed(follower, now)
+        was_waiting = replica in self._joining
+        if isinstance(core.state, Leader) and core.state.joining:
+            self._joining[replica] = None
+            if self._look_timer is None:
+                self._look_soon()
+        else:
+            self._joining.pop(replica, None)
+        if was_waiting:
+            replica.advance()
+        return proposal
 
     def _propose(self, replica: LocalReplica) -> tuple[LocalReplica, AlterPartitionItem] | None:
         state = replica.core.state

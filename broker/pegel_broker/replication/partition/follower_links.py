@@ -22,6 +22,9 @@ from pegel_controller.control.probation import Probation
 # has caught up. After a second removal, the follower has to wait this many seconds first. The wait
 # doubles with each further removal, up to ``replica.lag.time.max.ms``.
 REJOIN_PAUSE_MIN = 2.0
+# If writes have waited in vain for a follower to join, they do not wait for it again for
+# ``REJOIN_PAUSE_MIN``. That pause doubles with each further failure, up to this many seconds.
+UNAWAITED_MAX = 320.0
 # The ``max_bytes`` with which a follower signals that its disk is full. Leaders that do not know
 # this convention treat the fetch like any other.
 NO_ROOM_BYTES = 0
@@ -46,6 +49,7 @@ class FollowerLinks:
         self.silence_max = silence_max
         self._pause_max = pause_max
         self._probations: defaultdict[int, Probation] = defaultdict(Probation)
+        self._failed_joins: defaultdict[int, Probation] = defaultdict(Probation)
         self._given_up: set[int] = set()  # The silent followers that were removed from an ISR.
         self.silent: set[int] = set()
         self.pauses = Pauses(TICK)  # of the leader's own process
@@ -71,6 +75,18 @@ class FollowerLinks:
     def on_removed(self, followers: set[int]) -> None:
         """Record that these followers are being removed from a partition's ISR."""
         self._given_up |= followers & self.silent
+
+    def on_join_failed(self, follower: int, now: float) -> None:
+        """Record that the high watermark has waited in vain for this follower to join an ISR."""
+        pause = self._failed_joins[follower]
+        if not pause.lasts(now):  # Several partitions may have waited at the same time.
+            pause.begin(now, first=REJOIN_PAUSE_MIN, relapse=min(2 * pause.seconds, UNAWAITED_MAX))
+
+    def is_worth_waiting_for(self, follower: int, now: float, *, admits_slow: bool) -> bool:
+        """Whether a high watermark may wait for this follower to join the ISR."""
+        trouble = self.trouble(follower, now)
+        is_welcome = trouble is None or (admits_slow and trouble is Trouble.SLOW)
+        return is_welcome and not self._failed_joins[follower].lasts(now)
 
     def trouble(self, follower: int, now: float) -> Trouble | None:
         """Return the follower's state; None if it is healthy."""
