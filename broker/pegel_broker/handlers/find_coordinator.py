@@ -25,6 +25,7 @@ from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.turns import stepwise
+from pegel_controller.metadata.replication_defaults import members
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcError
 
@@ -67,7 +68,7 @@ async def ensure_topic(broker: Broker, name: str) -> None:
 
 async def _create(broker: Broker, name: str) -> None:
     topic = internal_topic(
-        name, len(broker.image.brokers), broker.number_now, broker.static_configs
+        name, len(members(broker.image)), broker.number_now, broker.static_configs
     )
     assert topic is not None
     asked = m.CreateTopicsRequest((topic,), False, int(CREATE_TIMEOUT * 1000))

@@ -47,6 +47,7 @@ from pegel_broker.handlers.topic_descriptions import describe, offline
 from pegel_broker.handlers.turns import stepwise
 from pegel_controller.metadata import PartitionState, TopicState
 from pegel_controller.metadata.image import INTERNAL_TOPICS, MetadataImage
+from pegel_controller.metadata.replication_defaults import members
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.framing import RpcError
 
@@ -106,7 +107,7 @@ def _creatable(broker: Broker, name: str) -> m.CreatableTopic:
     """A declared topic gets its declared shape, also if a client asks before it was created."""
     declared = parse_topics(broker.static_configs.get(TOPICS_KEY, ""))
     internal = internal_topic(
-        name, len(broker.image.brokers), broker.number_now, broker.static_configs
+        name, len(members(broker.image)), broker.number_now, broker.static_configs
     )
     return internal or declared.get(name) or m.CreatableTopic(name)
 

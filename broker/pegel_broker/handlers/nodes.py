@@ -23,7 +23,8 @@ TIMEOUT = 5.0
 async def describe_nodes(request: Request[DescribeNodesRequest]) -> DescribeNodesResponse:
     """During an upgrade, the active controller may not support this request yet."""
     try:
-        call = request.broker.controllers.call("nodes", NodesRequest(), TIMEOUT)
+        asked = NodesRequest(request.message.with_topics)
+        call = request.broker.controllers.call("nodes", asked, TIMEOUT)
         found = await without_holding_up(request, call)
     except RpcRefusedError as error:
         return DescribeNodesResponse(error_code=error.code, error_message=error.message)
@@ -68,4 +69,6 @@ async def describe_nodes(request: Request[DescribeNodesRequest]) -> DescribeNode
         countdowns=[
             DescribedCountdown(node_id=one.node_id, left_ms=one.left_ms) for one in found.countdowns
         ],
+        cordoned=list(found.cordoned),
+        shrinkable_topics=list(found.shrinkable_topics),
     )

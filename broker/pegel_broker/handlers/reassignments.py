@@ -47,7 +47,13 @@ async def alter_reassignments(
         for t in message.topics
         for p in t.partitions
     )
-    asked = AlterReassignmentsRequest(wanted, allow, message.timeout_ms)
+    asked = AlterReassignmentsRequest(
+        wanted,
+        allow,
+        message.timeout_ms,
+        cordoned=message.cordoned_broker_id,
+        keeps_defaults=message.keeps_defaults,
+    )
     answer = await ask(
         request, "alter_reassignments", asked, message.timeout_ms, AlterReassignmentsResponse
     )

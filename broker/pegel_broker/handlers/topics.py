@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.create_partitions import (
     CreatePartitionsRequest,
@@ -35,6 +37,7 @@ from pegel_broker.handlers.registry import handles
 from pegel_broker.handlers.request import Request
 from pegel_broker.handlers.turns import CONFIGS_COST
 from pegel_controller.config import describe_topic_config
+from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_TOPIC
 from pegel_controller.rpc import messages as m
 
 PREFERRED = 0  # election type
@@ -75,7 +78,7 @@ async def create_topics(request: Request[CreateTopicsRequest]) -> CreateTopicsRe
             error_message=result.message or None,
             num_partitions=result.num_partitions,
             replication_factor=result.replication_factor,
-            configs=[] if result.error else _configs(broker, result.name),
+            configs=[] if result.error else _configs(broker, result),
         )
         for result in answer.topics
     )
@@ -83,8 +86,16 @@ async def create_topics(request: Request[CreateTopicsRequest]) -> CreateTopicsRe
     return CreateTopicsResponse(throttle_time_ms=answer.throttle_ms, topics=topics)
 
 
-def _configs(broker: Broker, topic: str) -> list[CreatableTopicConfigs]:
-    described = describe_topic_config(broker.image, topic, broker.static_configs, broker.node_id)
+def _configs(broker: Broker, topic: m.CreateTopicResult) -> list[CreatableTopicConfigs]:
+    """Return the configs that the topic has, or would have if it were created."""
+    image = broker.image
+    if topic.configs:
+        of_brokers = (RESOURCE_BROKER, ""), (RESOURCE_BROKER, str(broker.node_id))
+        configs = {key: image.configs.get(key, {}) for key in of_brokers}
+        image = replace(
+            image, configs=configs | {(RESOURCE_TOPIC, topic.name): dict(topic.configs)}
+        )
+    described = describe_topic_config(image, topic.name, broker.static_configs, broker.node_id)
     return [
         CreatableTopicConfigs(name=name, value=entry.value, config_source=entry.source)
         for name, entry in sorted(described.items())

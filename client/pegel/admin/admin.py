@@ -42,6 +42,7 @@ from pegel.admin.types import (
     LogDirReplica,
     NodeDescription,
     PartitionDescription,
+    PlacementDescription,
     TopicDescription,
     TopicList,
 )
@@ -552,6 +553,7 @@ class Admin(
                 max(asked_ms - node.wall_ms, 0) if node.wall_ms >= 0 else 0,
                 overloaded=node.overloaded,
                 replicas_max=node.replicas_max,
+                is_cordoned=node.node_id in response.cordoned,
                 ahead_of_client_ms=max(node.wall_ms - self._cluster.clock.wall_ms(), 0),
                 damaged=tuple(
                     DamagedReplica(d.topic, d.partition, d.finding, d.obstacle, d.advice)
@@ -576,8 +578,24 @@ class Admin(
             for one in (await self._ask_about_nodes(timeout)).countdowns
         }
 
-    async def _ask_about_nodes(self, timeout: float | None) -> DescribeNodesResponse:
-        request, wait = DescribeNodesRequest(), self._timeout(timeout)
+    async def describe_placement(self, *, timeout: float | None = None) -> PlacementDescription:
+        """The limits within which the controller places replicas.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel cluster, or one that is too old.
+            BrokerError: the active controller does not respond.
+        """
+        response = await self._ask_about_nodes(timeout, with_topics=True)
+        return PlacementDescription(
+            {node.node_id: node.replicas_max for node in response.nodes if node.replicas_max >= 0},
+            frozenset(response.cordoned),
+            frozenset(response.shrinkable_topics),
+        )
+
+    async def _ask_about_nodes(
+        self, timeout: float | None, *, with_topics: bool = False
+    ) -> DescribeNodesResponse:
+        request, wait = DescribeNodesRequest(with_topics=with_topics), self._timeout(timeout)
         with only_in_pegel("these brokers do not report on their links and clocks"):
             response = await self._ask_broker(None, request, DescribeNodesResponse, wait)
         check_result(response, "nodes")

@@ -33,11 +33,14 @@ class ReassignmentAdmin(AdminBase):
         targets: Mapping[TopicPartition, Sequence[int] | None],
         *,
         allow_replication_change: bool = True,
+        keep_defaults: bool = False,
         timeout: float | None = None,
     ) -> list[ReassignmentResult]:
         """Move partitions to other replicas, preferred leader first; ``None`` cancels a move.
 
         Each partition succeeds or fails independently; reassignments continue after this returns.
+        A topic whose number of replicas changes keeps that number. With ``keep_defaults``, a number
+        that nobody has chosen goes on following the cluster's brokers.
 
         Raises:
             BrokerError: the request as a whole was rejected.
@@ -55,6 +58,7 @@ class ReassignmentAdmin(AdminBase):
             timeout_ms=brokers_share_ms(wait),
             allow_replication_factor_change=allow_replication_change,
             topics=[ReassignableTopic(name=t, partitions=p) for t, p in sorted(topics.items())],
+            keeps_defaults=keep_defaults,
         )
         response = await self._ask_controller(
             request, AlterPartitionReassignmentsResponse, timeout=wait
@@ -88,6 +92,20 @@ class ReassignmentAdmin(AdminBase):
             for p in topic.partitions
         ]
         return sorted(found, key=lambda r: r.partition)
+
+    async def cordon_broker(self, node_id: int, *, timeout: float | None = None) -> None:
+        """Keep new replicas away from a broker until it is restarted. Only Pegel obeys this.
+
+        The broker no longer counts for the default number of replicas.
+        """
+        wait = self._timeout(timeout)
+        request = AlterPartitionReassignmentsRequest(
+            timeout_ms=brokers_share_ms(wait), cordoned_broker_id=node_id
+        )
+        response = await self._ask_controller(
+            request, AlterPartitionReassignmentsResponse, timeout=wait
+        )
+        check_result(response, f"broker {node_id}", needs="alter")
 
     async def unregister_broker(self, node_id: int, *, timeout: float | None = None) -> None:
         """Unregister a broker: no replicas are placed on it until it registers again.

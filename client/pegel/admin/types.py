@@ -511,6 +511,7 @@ class NodeDescription:
 
     ``overloaded`` takes the place of ``slow`` if load explains the delays. No leader moves then.
     ``replicas_max`` is the most replicas that the broker gets, or -1 if it has no bound.
+    ``is_cordoned`` is true from the beginning of the broker's drain until its next start.
 
     ``behind_client_ms`` is a lower bound on how far the node's time is behind this client's clock,
     and ``ahead_of_client_ms`` on how far it is ahead. Both are 0 for all nodes but the one that has
@@ -534,6 +535,21 @@ class NodeDescription:
     overloaded: str = ""
     damaged: tuple[DamagedReplica, ...] = ()
     replicas_max: int = -1
+    is_cordoned: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class PlacementDescription:
+    """The limits within which the controller places replicas.
+
+    ``replicas_max`` has the most replicas of each live broker that has a bound. The ``cordoned``
+    brokers get no new replicas. Nobody has chosen the number of replicas of the
+    ``shrinkable_topics``, so they may lose one if too few brokers remain.
+    """
+
+    replicas_max: Mapping[int, int] = field(default_factory=dict)
+    cordoned: frozenset[int] = frozenset()
+    shrinkable_topics: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True, order=True)

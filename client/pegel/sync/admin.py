@@ -24,6 +24,7 @@ from pegel.admin.types import (
     LogDir,
     NodeDescription,
     PartitionLag,
+    PlacementDescription,
     ProducerDescription,
     QuorumDescription,
     Reassignment,
@@ -265,6 +266,15 @@ class Admin:
             BrokerError: the active controller does not respond.
         """
         return self._portal.call(self._inner.rebuild_countdowns(timeout=timeout))
+
+    def describe_placement(self, *, timeout: float | None = None) -> PlacementDescription:
+        """The limits within which the controller places replicas.
+
+        Raises:
+            UnsupportedFeatureError: not a Pegel cluster, or one that is too old.
+            BrokerError: the active controller does not respond.
+        """
+        return self._portal.call(self._inner.describe_placement(timeout=timeout))
 
     def topic_settings(
         self, key: str, topics: Sequence[str], *, timeout: float | None = None
@@ -558,11 +568,14 @@ class Admin:
         targets: Mapping[TopicPartition, Sequence[int] | None],
         *,
         allow_replication_change: bool = True,
+        keep_defaults: bool = False,
         timeout: float | None = None,
     ) -> list[ReassignmentResult]:
         """Move partitions to other replicas, preferred leader first; ``None`` cancels a move.
 
         Each partition succeeds or fails independently; reassignments continue after this returns.
+        A topic whose number of replicas changes keeps that number. With ``keep_defaults``, a number
+        that nobody has chosen goes on following the cluster's brokers.
 
         Raises:
             BrokerError: the request as a whole was rejected.
@@ -571,6 +584,7 @@ class Admin:
             self._inner.alter_reassignments(
                 collected(targets),
                 allow_replication_change=allow_replication_change,
+                keep_defaults=keep_defaults,
                 timeout=timeout,
             )
         )
@@ -578,6 +592,13 @@ class Admin:
     def list_reassignments(self, *, timeout: float | None = None) -> list[Reassignment]:
         """All reassignments in progress, by topic and partition."""
         return self._portal.call(self._inner.list_reassignments(timeout=timeout))
+
+    def cordon_broker(self, node_id: int, *, timeout: float | None = None) -> None:
+        """Keep new replicas away from a broker until it is restarted. Only Pegel obeys this.
+
+        The broker no longer counts for the default number of replicas.
+        """
+        return self._portal.call(self._inner.cordon_broker(node_id, timeout=timeout))
 
     def unregister_broker(self, node_id: int, *, timeout: float | None = None) -> None:
         """Unregister a broker: no replicas are placed on it until it registers again.

@@ -19,6 +19,7 @@ from pegel_controller.metadata.replication_defaults import (
     DEFAULT_REPLICAS,
     MIN_ISR,
     has_default_minimum,
+    members,
 )
 
 
@@ -149,7 +150,7 @@ def _usual_replicas(image: MetadataImage) -> int:
     """The default of default.replication.factor, as far as the cluster has brokers for it."""
     most = _DEFAULTS[DEFAULT_REPLICAS]
     assert isinstance(most, int)
-    return max(1, min(most, len(image.brokers)))
+    return max(1, min(most, len(members(image))))
 
 
 def topic_value(image: MetadataImage, topic: str, name: str, static: Mapping[str, str]) -> Value:

@@ -47,7 +47,7 @@ from pegel_controller.metadata import records as r
 from pegel_controller.metadata.history import History
 from pegel_controller.metadata.image import INTERNAL_TOPICS, RESOURCE_BROKER, MetadataImage
 from pegel_controller.metadata.log_id import log_id_record
-from pegel_controller.metadata.replication_defaults import MIN_ISR, declaration, declared_by
+from pegel_controller.metadata.replication_defaults import MIN_ISR, cordon, declaration, declared_by
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.rpc import messages as m
 from pegel_controller.rpc.credential_messages import (
@@ -321,7 +321,10 @@ class Controller:
         gone: list[r.Record] = [r.BrokerUnregisteredRecord(request.broker_id, broker.broker_epoch)]
         if declared_by(self.proposed.image, request.broker_id) is not None:
             gone.append(declaration(request.broker_id, None))
+        if request.broker_id not in self.proposed.members:
+            gone.append(cordon(request.broker_id, None))
         self.proposed.apply(gone)
+        self.growth.due_at = now
         self.brokers.forget(request.broker_id)
         settled = self._settle()
         return ControllerResult((*records, *gone, *settled), m.UnregisterBrokerResponse())
@@ -385,10 +388,14 @@ class Controller:
     def alter_reassignments(
         self, now: float, request: AlterReassignmentsRequest
     ) -> ControllerResult:
-        """Start, change or cancel reassignments (KIP-455)."""
-        before = self.proposed.image
-        records, response = reassignment.alter_all(self.proposed, self.handovers, request)
-        records += growth.on_requested(self.proposed, before, records)
+        """Start, change or cancel reassignments (KIP-455), or cordon a broker."""
+        before, records = self.proposed.image, list[r.Record]()
+        if (broker := before.brokers.get(request.cordoned)) is not None:
+            records.append(cordon(broker.node_id, broker.incarnation))
+            self.proposed.apply(records)
+        moves, response = reassignment.alter_all(self.proposed, self.handovers, request)
+        is_choice = not request.keeps_defaults
+        records += moves + growth.on_requested(self.proposed, before, moves, is_choice=is_choice)
         return self._moved(records, response)
 
     # -- topics and configs

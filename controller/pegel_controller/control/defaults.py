@@ -1,7 +1,8 @@
 """How many replicas a topic gets, and how many of them acks=all needs, if it does not say.
 
 By default, that is three replicas and a minimum of two. With fewer brokers, a topic gets a replica
-on each, and a minimum that lets one of them fail. The module ``growth`` adds the missing replicas.
+on each, and a minimum that lets one of them fail. The module ``growth`` keeps that number in step
+with the cluster.
 """
 
 from __future__ import annotations
@@ -22,6 +23,8 @@ from pegel_controller.metadata.replication_defaults import (
     declared_by,
     is_minimum_chosen,
 )
+
+_USUAL_REPLICAS = int(BROKER_CONFIGS[DEFAULT_REPLICAS].default or 1)
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,10 +57,20 @@ class Defaults:
         assert isinstance(value, int)
         return value
 
-    def wanted_replicas(self, topic: str) -> int:
-        """The replicas that the topic has once the cluster has enough brokers."""
+    def wanted_replicas(self, topic: str, brokers: int) -> int:
+        """The replicas of a topic that follows a cluster with so many brokers.
+
+        A higher default.replication.factor applies only to the topics that are created with it.
+        """
+        if topic in INTERNAL_SETTINGS:
+            return min(self.number(INTERNAL_SETTINGS[topic][0]), brokers)
+        return min(self.number(DEFAULT_REPLICAS), _USUAL_REPLICAS, brokers)
+
+    def may_shrink(self, topic: str) -> bool:
+        """Whether no node's settings ask for a number of replicas for such a topic."""
         is_internal = topic in INTERNAL_SETTINGS
-        return self.number(INTERNAL_SETTINGS[topic][0] if is_internal else DEFAULT_REPLICAS)
+        setting = INTERNAL_SETTINGS[topic][0] if is_internal else DEFAULT_REPLICAS
+        return self.configured(setting) is None
 
     def first_replicas(self, brokers: int) -> int:
         """The replicas of a new topic. As in Kafka, a configured number is never lowered."""

@@ -1,8 +1,8 @@
-"""Adds replicas to the topics that have too few only because brokers had not joined yet.
+"""Keeps a number of replicas that nobody has chosen in step with the brokers of the cluster.
 
-These are the internal topics, and the topics that took the default number while the cluster was
-smaller. An operator who lowers a topic's number of replicas has chosen it, and it stays. The new
-replicas are added by ordinary reassignments, within the limits for rebuilding lost ones.
+That applies to the internal topics, and to the topics that took the default. They grow when brokers
+join, by ordinary reassignments within the limits for rebuilding lost replicas. They shrink only
+after an operator has cordoned or unregistered a broker, and never because one has failed.
 """
 
 from collections import Counter
@@ -14,11 +14,12 @@ from pegel_controller.control import reassignment
 from pegel_controller.control.capacity import has_room
 from pegel_controller.control.defaults import Defaults
 from pegel_controller.control.handover import Handovers
-from pegel_controller.control.minimums import configs_of, configure, fewest_replicas
+from pegel_controller.control.minimums import configs_of, configure, replicas_for_minimum
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.replacement import (
     MOVES_PER_RECEIVER_MAX,
     NEVER,
+    receivers_of,
     receiving_now,
     room_for_moves,
     stand_ins_of,
@@ -27,12 +28,12 @@ from pegel_controller.metadata.image import RESOURCE_TOPIC, MetadataImage, Topic
 from pegel_controller.metadata.records import ConfigRecord, PartitionChangeRecord, Record
 from pegel_controller.metadata.replication_defaults import (
     CHOSEN,
+    FOLLOWS,
     INTERNAL_SETTINGS,
     MIN_ISR,
     MINIMUM_NOTE,
     NO_MINIMUM,
     REPLICAS_NOTE,
-    SHORT,
     declared_by,
 )
 
@@ -41,6 +42,7 @@ from pegel_controller.metadata.replication_defaults import (
 _INTERVAL = 0.1
 # Each plan looks for brokers for at most this many partitions.
 _PARTITIONS_MAX = 200
+_BEGINS_MOVE = Reason.REASSIGNED, Reason.GROWN
 
 
 class Growth:
@@ -57,16 +59,22 @@ class Growth:
         The brokers in ``unfit`` get no replicas for now, for example because their disk is full.
         """
         self.due_at, image = NEVER, proposed.image
-        live = [broker for broker in sorted(image.brokers) if proposed.eligible(broker)]
         # A broker of 0.8.0 does not declare its settings, and those may ask for fewer replicas.
-        if len(live) < 2 or any(declared_by(image, broker) is None for broker in live):
+        if any(declared_by(image, b) is None for b in image.brokers if proposed.eligible(b)):
             return []
-        short = dict(_short_topics(image, Defaults.of(proposed)))
-        receivers = [b for b in live if b not in unfit and has_room(proposed, b)]
+        records = _drop_unregistered(proposed, handovers)
+        records += self._grow(proposed, handovers, unfit)
+        moving = map(proposed.partition, proposed.moving)
+        if any(len(p.target) > p.replication_factor for p in moving):
+            self.due_at = now + _INTERVAL
+        return records + _note_resized(proposed, image, records)
+
+    @staticmethod
+    def _grow(proposed: ProposedState, handovers: Handovers, unfit: Set[int]) -> list[Record]:
+        receivers = [b for b in receivers_of(proposed) if b not in unfit]
         records: list[Record] = []
         receiving, room = receiving_now(proposed), room_for_moves(proposed)
-        growing: dict[str, None] = {}
-        for name, key, wanted in islice(_growable(image, short, receivers), _PARTITIONS_MAX):
+        for key, wanted in islice(_growable(proposed, receivers), _PARTITIONS_MAX):
             old = proposed.partition(key)
             added = _choose(proposed, old.replicas, receivers, wanted)[: max(0, room)]
             if added and all(receiving[broker] < MOVES_PER_RECEIVER_MAX for broker in added):
@@ -77,48 +85,75 @@ class Growth:
                 )
                 receiving += Counter(added)
                 room -= len(added)
-                growing[name] = None
-        if any(image.topics_by_id[topic_id].name in short for topic_id, _ in proposed.moving):
-            self.due_at = now + _INTERVAL
-        # The note tells ``on_reassigned`` to raise the minimum of an internal topic too.
-        notes = [_note(n, SHORT) for n in growing if REPLICAS_NOTE not in configs_of(image, n)]
-        proposed.apply(notes)
-        return [*records, *notes]
+        return records
 
 
 def _note(topic: str, value: str | None) -> ConfigRecord:
     return ConfigRecord(RESOURCE_TOPIC, topic, REPLICAS_NOTE, value)
 
 
-def _short_topics(image: MetadataImage, defaults: Defaults) -> Iterator[tuple[str, int]]:
-    """Yield the topics that are to grow, each with the replicas that it can have now."""
-    for name in INTERNAL_SETTINGS:
-        if name in image.topics_by_name and configs_of(image, name).get(REPLICAS_NOTE) != CHOSEN:
-            yield name, min(defaults.wanted_replicas(name), len(image.brokers))
-    usual = min(defaults.wanted_replicas(""), len(image.brokers))
-    for (_, name), configs in image.configs.items():
+def _follows(image: MetadataImage, topic: str) -> bool:
+    """Whether nobody has chosen this topic's number of replicas."""
+    note = configs_of(image, topic).get(REPLICAS_NOTE)
+    return note != CHOSEN if topic in INTERNAL_SETTINGS else note == FOLLOWS
+
+
+def shrinkable_topics(proposed: ProposedState) -> list[str]:
+    """Return the topics that may lose a replica if too few brokers remain."""
+    image, defaults = proposed.image, Defaults.of(proposed)
+    following = [name for name in image.topics_by_name if _follows(image, name)]
+    may_shrink = {name: defaults.may_shrink(name) for name in ("", *INTERNAL_SETTINGS)}
+    return [name for name in following if may_shrink.get(name, may_shrink[""])]
+
+
+def _drop_unregistered(proposed: ProposedState, handovers: Handovers) -> list[Record]:
+    """Remove the replicas of unregistered brokers, where no other broker is left to take them.
+
+    ``pegel cluster drain`` does the same for a cordoned broker, as part of its plan.
+    """
+    image = proposed.image
+    gone = [b for b in proposed.absent if b not in image.brokers]
+    keys = dict.fromkeys(key for broker in gone for key in proposed.partitions_of(broker))
+    if not keys:
+        return []
+    shrinkable, remaining = set(shrinkable_topics(proposed)), set(proposed.members)
+    records: list[Record] = []
+    for key in keys:
+        old = proposed.partition(key)
+        target = tuple(replica for replica in old.target if replica in image.brokers)
         if (
-            configs.get(REPLICAS_NOTE) == SHORT
-            and name in image.topics_by_name
-            and name not in INTERNAL_SETTINGS
+            image.topics_by_id[key[0]].name in shrinkable
+            and remaining.issubset(target)
+            and old.leader in target
+            and target != old.target
         ):
-            yield name, usual
+            records += reassignment.alter(proposed, handovers, key, target)
+    return records
 
 
 def _growable(
-    image: MetadataImage, short: dict[str, int], receivers: Sequence[int]
-) -> Iterator[tuple[str, PartitionKey, int]]:
-    """Yield the partitions that lack a replica. Their present ones must be in sync."""
-    for name, wanted in short.items():
-        topic = image.topics_by_name[name]
+    proposed: ProposedState, receivers: Sequence[int]
+) -> Iterator[tuple[PartitionKey, int]]:
+    """Yield the partitions that lack a replica, with the number that they can have now.
+
+    Their present replicas must be in sync, and on brokers that stay.
+    """
+    image, defaults = proposed.image, Defaults.of(proposed)
+    staying = set(proposed.members)
+    usual = defaults.wanted_replicas("", len(staying))
+    for name, topic in image.topics_by_name.items():
+        if not _follows(image, name):
+            continue
+        is_internal = name in INTERNAL_SETTINGS
+        wanted = defaults.wanted_replicas(name, len(staying)) if is_internal else usual
         for number, p in enumerate(topic.partitions):
-            is_ready = len(p.isr) == len(p.replicas) < wanted and not p.reassigning
             if (
-                is_ready
-                and all(r in image.brokers for r in p.replicas)
+                len(p.isr) == len(p.replicas) < wanted
+                and not p.reassigning
+                and staying.issuperset(p.replicas)
                 and any(broker not in p.replicas for broker in receivers)
             ):
-                yield name, (topic.topic_id, number), wanted
+                yield (topic.topic_id, number), wanted
 
 
 def _choose(
@@ -137,28 +172,47 @@ def _choose(
     return added
 
 
-def on_requested(
+def _resized(before: MetadataImage, changes: Iterable[Record]) -> Iterable[str]:
+    """Return the topics in which these ``changes`` begin to give a partition another size."""
+    names: dict[str, None] = {}
+    for change in changes:
+        if isinstance(change, PartitionChangeRecord) and change.reason in _BEGINS_MOVE:
+            topic = before.topics_by_id[change.topic_id]
+            size = len(change.replicas) - len(change.removing)
+            if size and size != topic.partitions[change.partition].replication_factor:
+                names[topic.name] = None
+    return names
+
+
+def _note_resized(
     proposed: ProposedState, before: MetadataImage, changes: Iterable[Record]
 ) -> list[Record]:
-    """Stop adding replicas to the topics from which an operator's ``changes`` remove some."""
-    lowered = {
-        before.topics_by_id[change.topic_id].name: None
-        for change in changes
-        if isinstance(change, PartitionChangeRecord) and _lowers(before, change)
-    }
+    """Tell ``on_reassigned`` which internal topics need another minimum after these moves."""
     notes: list[Record] = [
-        _note(name, CHOSEN if name in INTERNAL_SETTINGS else None)
-        for name in lowered
-        if name in INTERNAL_SETTINGS or REPLICAS_NOTE in configs_of(before, name)
+        _note(name, FOLLOWS)
+        for name in _resized(before, changes)
+        if name in INTERNAL_SETTINGS and REPLICAS_NOTE not in configs_of(before, name)
     ]
     proposed.apply(notes)
     return notes
 
 
-def _lowers(before: MetadataImage, change: PartitionChangeRecord) -> bool:
-    old = before.topics_by_id[change.topic_id].partitions[change.partition]
-    left = len(change.replicas) - len(change.removing)
-    return change.reason == Reason.REASSIGNED and 0 < left < old.replication_factor
+def on_requested(
+    proposed: ProposedState, before: MetadataImage, changes: Iterable[Record], *, is_choice: bool
+) -> list[Record]:
+    """Note the topics to which an operator's ``changes`` give another number of replicas.
+
+    If the request ``is_choice``, that number stays from now on.
+    """
+    if not is_choice:
+        return _note_resized(proposed, before, changes)
+    notes: list[Record] = [
+        _note(name, CHOSEN if name in INTERNAL_SETTINGS else None)
+        for name in _resized(before, changes)
+        if _follows(before, name)
+    ]
+    proposed.apply(notes)
+    return notes
 
 
 def on_reassigned(proposed: ProposedState, changes: Iterable[Record]) -> list[Record]:
@@ -172,23 +226,24 @@ def on_reassigned(proposed: ProposedState, changes: Iterable[Record]) -> list[Re
         return []
     image, defaults = proposed.image, Defaults.of(proposed)
     topics = [image.topics_by_id[topic_id] for topic_id in moved]
-    configs = [record for topic in topics for record in _grown(image, defaults, topic)]
+    configs = [record for topic in topics for record in _internal_minimum(image, defaults, topic)]
     return configure(proposed, configs, [topic.name for topic in topics])
 
 
-def _grown(image: MetadataImage, defaults: Defaults, topic: TopicState) -> Iterator[Record]:
-    """Yield the changes to the configs of a topic that has just got more replicas."""
+def _internal_minimum(
+    image: MetadataImage, defaults: Defaults, topic: TopicState
+) -> Iterator[Record]:
+    """Yield the changes to the configs of an internal topic that has grown or shrunk."""
     name, own = topic.name, configs_of(image, topic.name)
-    if own.get(REPLICAS_NOTE) != SHORT:
-        return
-    replicas = fewest_replicas(topic)
-    if replicas >= defaults.wanted_replicas(name):
-        yield _note(name, None)
-    if name not in INTERNAL_SETTINGS:
+    is_resized = name in INTERNAL_SETTINGS and own.get(REPLICAS_NOTE) == FOLLOWS
+    if not is_resized or own.get(MINIMUM_NOTE) == CHOSEN:
         return
     if setting := INTERNAL_SETTINGS[name][1]:
+        present = int(own.get(MIN_ISR, defaults.cluster_minimum))
+        replicas = replicas_for_minimum(topic, has_minimum=present > 1)
         minimum = defaults.internal_minimum(setting, replicas)
-        if minimum > int(own.get(MIN_ISR, defaults.cluster_minimum)):
+        # The controller has not given the topic a minimum that exceeds the setting.
+        if minimum > present or minimum < present <= defaults.number(setting):
             yield ConfigRecord(RESOURCE_TOPIC, name, MIN_ISR, str(minimum))
     elif MIN_ISR not in own and MINIMUM_NOTE not in own:  # 0.8.0 has created the topic
         yield ConfigRecord(RESOURCE_TOPIC, name, MINIMUM_NOTE, NO_MINIMUM)

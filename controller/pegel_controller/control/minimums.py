@@ -18,6 +18,8 @@ from pegel_controller.metadata.image import (
 )
 from pegel_controller.metadata.records import ConfigRecord, Record
 from pegel_controller.metadata.replication_defaults import (
+    CHOSEN,
+    INTERNAL_SETTINGS,
     MIN_ISR,
     MINIMUM_IS_CHOSEN,
     MINIMUM_NOTE,
@@ -33,8 +35,13 @@ def configs_of(image: MetadataImage, topic: str) -> Mapping[str, str]:
     return image.configs.get((RESOURCE_TOPIC, topic), {})
 
 
-def fewest_replicas(topic: TopicState) -> int:
-    return min(partition.replication_factor for partition in topic.partitions)
+def replicas_for_minimum(topic: TopicState, *, has_minimum: bool) -> int:
+    """The number of replicas from which a topic's default minimum follows.
+
+    The minimum rises once every partition has enough replicas, and falls once none has.
+    """
+    factors = (partition.replication_factor for partition in topic.partitions)
+    return max(factors) if has_minimum else min(factors)
 
 
 def configure(
@@ -48,7 +55,9 @@ def configure(
     for name in topics:
         own = configs_of(image, name)
         if has_default_minimum(own):
-            wanted = defaults.minimum_configs(fewest_replicas(image.topics_by_name[name]))
+            had_minimum = int(configs_of(before, name).get(MIN_ISR, 1)) > 1
+            replicas = replicas_for_minimum(image.topics_by_name[name], has_minimum=had_minimum)
+            wanted = defaults.minimum_configs(replicas)
             due += [
                 ConfigRecord(RESOURCE_TOPIC, name, key, wanted.get(key))
                 for key in (MIN_ISR, MINIMUM_NOTE)
@@ -73,7 +82,8 @@ def on_altered(
         return configure(proposed, [*made, MINIMUM_IS_CHOSEN], proposed.image.topics_by_name)
     if resource.resource_type == RESOURCE_TOPIC and (is_changed or is_set):
         # A topic that loses its own minimum gets the default one, not a single copy.
-        note = ConfigRecord(RESOURCE_TOPIC, name, MINIMUM_NOTE, None if is_set else NO_MINIMUM)
+        chosen = CHOSEN if name in INTERNAL_SETTINGS else None
+        note = ConfigRecord(RESOURCE_TOPIC, name, MINIMUM_NOTE, chosen if is_set else NO_MINIMUM)
         return configure(proposed, [*made, note], [name])
     return configure(proposed, made)
 

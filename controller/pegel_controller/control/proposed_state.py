@@ -28,6 +28,7 @@ from pegel_controller.metadata.records import (
     Record,
     TopicRemovedRecord,
 )
+from pegel_controller.metadata.replication_defaults import members
 
 PartitionKey = tuple[UUID, int]
 
@@ -78,6 +79,11 @@ class ProposedState:
     def brokers(self) -> Mapping[int, BrokerState]:
         """The brokers of the image."""
         return self._image.brokers
+
+    @property
+    def members(self) -> list[int]:
+        """The brokers that are not cordoned."""
+        return members(self._image)
 
     def apply(self, records: Sequence[Record]) -> None:
         """Apply the records.

@@ -145,7 +145,7 @@ def start_moves(
     The resulting records are applied to ``proposed``.
     """
     receiving, room = receiving_now(proposed), room_for_moves(proposed)
-    load = {b: proposed.replica_count(b) for b in _receivers(proposed)}
+    load = {b: proposed.replica_count(b) for b in receivers_of(proposed)}
     added = Counter[int]()
     targets: dict[PartitionKey, list[int]] = {}
     for slot, broker in zip(slots, spread(slots, load), strict=True):
@@ -173,9 +173,9 @@ def start_moves(
     return records
 
 
-def _receivers(proposed: ProposedState) -> list[int]:
-    """Return the live brokers that have the memory for another replica."""
-    return [b for b in sorted(proposed.brokers) if proposed.eligible(b) and has_room(proposed, b)]
+def receivers_of(proposed: ProposedState) -> list[int]:
+    """Return the live brokers that are not cordoned, and have the memory for another replica."""
+    return [b for b in proposed.members if proposed.eligible(b) and has_room(proposed, b)]
 
 
 def stand_ins_of(
@@ -191,7 +191,7 @@ def stand_ins_of(
 def _able(proposed: ProposedState, old: PartitionState, lost: set[int]) -> tuple[int, ...]:
     """Return the brokers that could replace a lost replica, preferring racks without a replica."""
     brokers = proposed.image.brokers
-    able = [b for b in _receivers(proposed) if b not in old.replicas]
+    able = [b for b in receivers_of(proposed) if b not in old.replicas]
     racks = {brokers[r].rack for r in old.target if r in brokers and r not in lost}
     apart = [b for b in able if brokers[b].rack is None or brokers[b].rack not in racks]
     return tuple(apart or able)

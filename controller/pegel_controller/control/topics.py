@@ -29,7 +29,13 @@ from pegel_controller.metadata.records import (
     TopicRecord,
     TopicRemovedRecord,
 )
-from pegel_controller.metadata.replication_defaults import MIN_ISR, REPLICAS_NOTE, SHORT
+from pegel_controller.metadata.replication_defaults import (
+    DEFAULT_REPLICAS,
+    FOLLOWS,
+    MIN_ISR,
+    REPLICAS_NOTE,
+    cordoned,
+)
 from pegel_controller.rpc.messages import (
     CreatableTopic,
     CreatePartitionsTopic,
@@ -131,7 +137,9 @@ def draft_topics(
             room -= count
             if fits(placed := _placed(records), proposed.room(planned)):  # else it will be refused
                 planned.update(chain.from_iterable(placed))
-            result = CreateTopicResult(topic.name, topic_id, 0, None, count, factor)
+            configs = tuple((r.key, r.value or "") for r in records if isinstance(r, ConfigRecord))
+            previewed = configs if request.validate_only else ()
+            result = CreateTopicResult(topic.name, topic_id, 0, None, count, factor, previewed)
             if not request.validate_only:
                 taken[folded(topic.name)] = topic.name
         draft.plan.append((result, records))
@@ -196,8 +204,8 @@ def plan_topic(
     if MIN_ISR not in configs:
         configs |= defaults.minimum_configs(len(placed[0]))
     takes_default = topic.replication_factor == -1 and not topic.assignments
-    if takes_default and len(placed[0]) < defaults.wanted_replicas(topic.name):
-        configs[REPLICAS_NOTE] = SHORT
+    if takes_default and defaults.configured(DEFAULT_REPLICAS) is None:
+        configs[REPLICAS_NOTE] = FOLLOWS
     topic_id = UUID(int=random.getrandbits(128) or 1, version=4)
     records: list[Record] = [TopicRecord(topic.name, topic_id)]
     records += [
@@ -224,7 +232,7 @@ def _automatic(
         message = "A topic needs at least one replica; -1 takes default.replication.factor."
         raise TopicError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
     count = proposed.number_now("num.partitions") if count == -1 else count
-    factor = defaults.first_replicas(len(proposed.brokers)) if factor == -1 else factor
+    factor = defaults.first_replicas(len(proposed.members)) if factor == -1 else factor
     if count > room:
         message = f"This request has room for only {room} partitions: create fewer at a time"
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)
@@ -238,10 +246,12 @@ def place_checked(
     proposed: ProposedState, count: int, factor: int, planned: Mapping[int, int], random: Random
 ) -> list[tuple[int, ...]]:
     """Place the replicas within the brokers' bounds, if they fit there; see ``check_room``."""
-    brokers = [b for _, b in sorted(proposed.image.brokers.items())]
+    brokers = [proposed.brokers[node_id] for node_id in proposed.members]
     prefix = f"The replication factor cannot be {factor}: "
     if factor > len(brokers):
         message = f"each replica needs its own broker, and the cluster has only {len(brokers)}."
+        if drained := cordoned(proposed.image):
+            message += f" Broker {drained[0]} is being drained, and counts again after a restart."
         raise TopicError(ErrorCode.INVALID_REPLICATION_FACTOR, prefix + message)
     if not any(b.eligible for b in brokers):
         message = prefix + "no broker is live."
@@ -340,6 +350,8 @@ def plan_growth(
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)
     factor = len(state.partitions[0].target)
     if topic.assignments is None:
+        if proposed.image.configs.get((RESOURCE_TOPIC, topic.name), {}).get(REPLICAS_NOTE):
+            factor = min(factor, max(1, len(proposed.members)))  # The topic may be shrinking.
         placed = place_checked(proposed, added, factor, planned, random)
     else:
         if len(topic.assignments) != added:

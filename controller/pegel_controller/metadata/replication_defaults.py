@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from uuid import UUID
 
 from pegel_controller.metadata.image import MetadataImage
 from pegel_controller.metadata.records import ConfigRecord
@@ -39,18 +40,22 @@ _DECLARED = frozenset(
 
 # The note of a topic whose minimum nobody has chosen. Its value is the minimum that the controller
 # has given the topic, or ``NO_MINIMUM``. A controller of 0.8.0 leaves the note as it is when an
-# operator sets a minimum; the two values then differ, and the note no longer counts.
+# operator sets a minimum; the two values then differ, and the note no longer counts. An internal
+# topic has ``CHOSEN`` once an operator has set its minimum.
 MINIMUM_NOTE = "pegel.default.minimum"
 NO_MINIMUM = "none"
-# The note of a topic that is ``SHORT`` of replicas because the cluster had too few brokers, or of
-# an internal topic whose number of replicas an operator has ``CHOSEN``.
+# The note of a topic whose number of replicas ``FOLLOWS`` the cluster's brokers. An internal topic
+# does so without a note, until an operator has ``CHOSEN`` its number. Release 0.9.0 has the first
+# value only for topics that are short of replicas.
 REPLICAS_NOTE = "pegel.default.replicas"
-SHORT, CHOSEN = "short", "chosen"
+FOLLOWS, CHOSEN = "short", "chosen"
 NOTES = (MINIMUM_NOTE, REPLICAS_NOTE)
 
 # This resource has what each broker has declared, under the broker's id. It also has ``MIN_ISR``
 # once somebody has chosen the cluster's minimum: every cluster has one, so 1 alone proves nothing.
 RESOURCE_DECLARED = 103
+# With a broker's id, this is the key of the incarnation that an operator has cordoned.
+_CORDONED = "cordoned."
 
 
 def has_default_minimum(configs: Mapping[str, str]) -> bool:
@@ -72,6 +77,27 @@ def declared_by(image: MetadataImage, broker: int) -> Mapping[str, str] | None:
 def declaration(broker: int, settings: Mapping[str, str] | None) -> ConfigRecord:
     text = None if settings is None else json.dumps(settings, sort_keys=True)
     return ConfigRecord(RESOURCE_DECLARED, "", str(broker), text)
+
+
+def cordoned(image: MetadataImage) -> list[int]:
+    """The brokers that are being drained. They get no new replicas until they are restarted."""
+    notes = image.configs.get((RESOURCE_DECLARED, ""), {})
+    return [
+        node_id
+        for node_id, broker in sorted(image.brokers.items())
+        if notes.get(f"{_CORDONED}{node_id}") == broker.incarnation.hex
+    ]
+
+
+def cordon(broker: int, incarnation: UUID | None) -> ConfigRecord:
+    """The record that cordons this process of a broker, or removes the note."""
+    value = None if incarnation is None else incarnation.hex
+    return ConfigRecord(RESOURCE_DECLARED, "", f"{_CORDONED}{broker}", value)
+
+
+def members(image: MetadataImage) -> list[int]:
+    """The brokers that count for a default number of replicas, whether they are live or not."""
+    return sorted(image.brokers.keys() - cordoned(image))
 
 
 def is_minimum_chosen(image: MetadataImage) -> bool:

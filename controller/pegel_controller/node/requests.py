@@ -12,9 +12,11 @@ from pegel.runtime.clock import Clock
 from pegel.runtime.scheduling.timeouts import shielded
 from pegel.runtime.scheduling.turns import completed
 from pegel_controller.control.controller import Controller
+from pegel_controller.control.growth import shrinkable_topics
 from pegel_controller.control.options import ControllerResult
 from pegel_controller.control.rights import draft_rights
 from pegel_controller.metadata.answers import Answer, Answers
+from pegel_controller.metadata.replication_defaults import cordoned
 from pegel_controller.metadata.snapshot import snapshot_pieces
 from pegel_controller.metadata.wire import Wire
 from pegel_controller.node.answered import response_to
@@ -157,7 +159,12 @@ class ControllerRequests:
             case m.StatusRequest():
                 return self._membership.describe()
             case NodesRequest():
-                return self._node_links.describe()
+                topics = shrinkable_topics(controller.proposed) if request.with_topics else ()
+                return replace(
+                    self._node_links.describe(),
+                    cordoned=tuple(cordoned(controller.committed)),
+                    shrinkable_topics=tuple(topics),
+                )
             case m.EventsRequest():
                 return await self._events(request)
         proposed = controller.proposed

@@ -276,12 +276,15 @@ class CreateTopicsRequest(Change):
 
 @immutable
 class CreateTopicResult(Wire):
+    """`configs`: with `validate_only`, those that the topic would get."""
+
     name: str
     topic_id: UUID = NO_UUID
     error: int = 0
     message: str | None = None
     num_partitions: int = -1
     replication_factor: int = -1
+    configs: tuple[tuple[str, str], ...] = ()
 
 
 @immutable

@@ -123,15 +123,19 @@ class Countdown(Wire):
 
 @immutable
 class NodesRequest(Wire):
-    pass
+    with_topics: bool = False
 
 
 @immutable
 class NodesResponse(Wire):
+    """`shrinkable_topics`: on request, those that may lose a replica if too few brokers remain."""
+
     error: int = 0
     message: str = ""
     nodes: tuple[NodeStatus, ...] = ()
     countdowns: tuple[Countdown, ...] = ()
+    cordoned: tuple[int, ...] = ()
+    shrinkable_topics: tuple[str, ...] = ()
 
 
 def ahead_at_least_ms(sent_ms: int, elapsed_ms: int, reported_ms: int) -> int:

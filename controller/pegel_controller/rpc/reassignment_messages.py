@@ -17,10 +17,17 @@ class ReassignablePartition(Wire):
 
 @dataclass(frozen=True, slots=True)
 class AlterReassignmentsRequest(Change):
+    """`cordoned`: a broker that gets no further replicas, or -1.
+
+    `keeps_defaults`: the request chooses no topic's number of replicas, even if it changes one.
+    """
+
     partitions: tuple[ReassignablePartition, ...]
     allow_replication_factor_change: bool = True
     timeout_ms: int = 60_000
     request_id: bytes = b""
+    cordoned: int = -1
+    keeps_defaults: bool = False
 
 
 @dataclass(frozen=True, slots=True)

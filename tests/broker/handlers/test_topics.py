@@ -253,3 +253,11 @@ async def test_electing_preferred_leaders_that_lead_already(version: int) -> Non
             ("t", 7): ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
             ("nope", 0): ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
         }
+
+
+async def test_validate_only_reports_the_configs_that_the_topic_would_get() -> None:
+    async with running_node() as node:
+        client, topic = await node.connect(), _topic("t", 1, retention_ms=5)
+        (previewed,) = await _create(client, topic, validate_only=True)
+        (made,) = await _create(client, topic)
+        assert previewed.configs == made.configs

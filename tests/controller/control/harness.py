@@ -164,9 +164,10 @@ class Harness:
         topic: str = "t",
         number: int = 0,
         allow_change: bool = True,
+        keeps_defaults: bool = False,
     ) -> int:
         item = ReassignablePartition(topic, number, target)
-        request = AlterReassignmentsRequest((item,), allow_change)
+        request = AlterReassignmentsRequest((item,), allow_change, keeps_defaults=keeps_defaults)
         result = self.commit(self.controller.alter_reassignments(self.now, request))
         answer = result.response.partitions[0]
         self.message = answer.message or ""

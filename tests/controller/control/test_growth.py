@@ -1,10 +1,13 @@
-"""Topics get the replicas that they lack only because brokers had not joined yet."""
+"""A number of replicas that nobody has chosen follows the brokers of the cluster."""
 
 import pytest
 
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.config.resolution import describe_broker_config
+from pegel_controller.control.growth import shrinkable_topics
 from pegel_controller.metadata.records import Capacity
+from pegel_controller.rpc import messages as m
+from pegel_controller.rpc.reassignment_messages import AlterReassignmentsRequest
 from tests.controller.control.harness import Harness, take_over
 
 OFFSETS, TRANSACTIONS = "__consumer_offsets", "__transaction_state"
@@ -124,3 +127,112 @@ def test_new_replicas_go_to_other_racks_and_to_brokers_with_room():
     settle(h)
     assert [sorted(h.partition("t", n).replicas) for n in (0, 1)] == [[1, 3, 4], [1, 2, 3]]
     assert h.partition("t", 1).stand_ins == (2,)
+
+
+def cordon(h, broker):
+    h.commit(
+        h.controller.alter_reassignments(h.now, AlterReassignmentsRequest((), cordoned=broker))
+    )
+
+
+def drain(h, broker):
+    cordon(h, broker)
+    for name in shrinkable_topics(h.controller.proposed):
+        for number, p in enumerate(h.image.topics_by_name[name].partitions):
+            rest = tuple(replica for replica in p.replicas if replica != broker)
+            assert not h.move(rest, name, number, keeps_defaults=True)
+    h.drain_handovers()
+
+
+def unregister(h, broker):
+    h.commit(h.controller.unregister_broker(h.now, m.UnregisterBrokerRequest(broker)))
+
+
+@pytest.fixture
+def three(h):
+    join(h, 2, 3)
+    h.create("t", 3, -1)
+    h.create(OFFSETS, 2, 3)
+    h.create(TRANSACTIONS, 2, 3, min_insync_replicas="2")
+    return h
+
+
+def shapes(h):
+    return {shape(h, name) for name in ("t", OFFSETS, TRANSACTIONS)}
+
+
+def test_default_numbers_follow_a_drain_and_the_next_broker(three):
+    drain(three, 1)
+    take_over(three)
+    settle(three)
+    assert shapes(three) == {(2, 1)}
+    join(three, 4)
+    settle(three)
+    assert shapes(three) == {(3, 2)}
+    assert not three.controller.proposed.partitions_of(1)
+
+
+def test_a_cordoned_broker_gets_no_replicas_until_it_is_restarted(three):
+    drain(three, 1)
+    three.create("new", 3, -1)
+    three.create("pair", 3, 2)
+    refusal = three.create("triple", 1, 3)
+    assert "Broker 1 is being drained" in refusal.message
+    settle(three)
+    assert not three.controller.proposed.partitions_of(1)
+    three.kill(1)
+    join(three, 1)
+    settle(three)
+    assert (shape(three, "new"), shape(three, "pair")) == ((3, 2), (2, 1))
+
+
+def test_only_an_operator_lowers_a_default_number(three):
+    three.create("chosen", 1, 3)
+    three.kill(3)
+    three.configure("replica.replacement.timeout.ms", "1000")
+    settle(three)
+    assert shapes(three) == {(3, 2)}
+    unregister(three, 3)
+    settle(three)
+    assert (shapes(three), shape(three, "chosen")) == ({(2, 1)}, (3, 2))
+
+
+def test_a_spare_broker_takes_over_from_an_unregistered_one(three):
+    join(three, 4)
+    three.kill(3)
+    unregister(three, 3)
+    settle(three)
+    assert shapes(three) == {(3, 2)}
+
+
+def test_a_number_in_the_settings_is_chosen(three):
+    assert sorted(shrinkable_topics(three.controller.proposed)) == [OFFSETS, TRANSACTIONS, "t"]
+    settings = ("default.replication.factor", "3"), ("offsets.topic.replication.factor", "3")
+    three.heartbeat(1, replication=settings)
+    assert shrinkable_topics(three.controller.proposed) == [TRANSACTIONS]
+
+
+def test_a_higher_default_leaves_existing_topics_alone(three):
+    join(three, 4, settings=(("default.replication.factor", "4"),))
+    settle(three)
+    assert shape(three) == (3, 2)
+
+
+@pytest.mark.parametrize("topic", ["t", TRANSACTIONS])
+def test_a_chosen_minimum_stays_when_the_replicas_shrink(three, topic):
+    three.configure("min.insync.replicas", "2", topic)
+    drain(three, 1)
+    assert shape(three, topic) == (2, 2)
+
+
+def test_an_outdated_plan_of_a_rebalance_chooses_no_number(three):
+    assert not three.move(three.partition().replicas[:2], keeps_defaults=True)
+    settle(three)
+    assert shape(three) == (3, 2)
+
+
+def test_the_minimum_falls_only_when_no_partition_can_spare_a_replica(three):
+    topic_id = three.image.topics_by_name["t"].topic_id
+    for number, minimum in enumerate((2, 2, 1)):
+        assert not three.move(three.partition("t", number).replicas[:2], number=number)
+        assert three.controller.proposed.policy(topic_id)[0] == minimum

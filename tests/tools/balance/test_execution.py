@@ -58,7 +58,7 @@ class _Admin:
         self.limit = None if value is None else str(value)
 
     async def alter_reassignments(
-        self, targets: Mapping[TopicPartition, Sequence[int]], *, timeout: float
+        self, targets: Mapping[TopicPartition, Sequence[int]], **_: object
     ) -> list[ReassignmentResult]:
         self.replicas |= {tp: tuple(target) for tp, target in targets.items()}
         self.moving |= set(targets)

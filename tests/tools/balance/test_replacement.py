@@ -4,6 +4,7 @@ import pytest
 
 from pegel.types import TopicPartition
 from pegel_tools.balance.model import BrokerLoad, PartitionLoad, PlanError
+from pegel_tools.balance.planner import plan
 from pegel_tools.balance.replacement import (
     check_replaceable,
     check_successor,
@@ -91,3 +92,27 @@ def test_topics_that_cannot_be_rebuilt_are_named(replicas, has_leader, said):
     stuck = PartitionLoad(TopicPartition("t", 0), replicas, has_leader=has_leader)
     with pytest.raises(PlanError, match=said):
         check_replaceable(3, brokers(3), [*harmless, stuck])
+
+
+def _drained(brokers, *replicas, may_shrink=True):
+    partitions = [
+        PartitionLoad(TopicPartition("t", number), held, may_shrink=may_shrink)
+        for number, held in enumerate(replicas)
+    ]
+    return [sorted(m.after) for m in plan(brokers, partitions, leaving=[1], balance=False).moves]
+
+
+@pytest.mark.parametrize("down", [(), (1,)])
+def test_a_default_number_shrinks_only_if_no_broker_is_left_for_the_replica(down):
+    assert _drained(brokers(*down), (1, 2, 3), (1, 2)) == [[2, 3], [2, 3]]
+    assert _drained([*brokers(*down), BrokerLoad(4)], (1, 2, 3)) == [[2, 3, 4]]
+    assert _drained([*brokers(*down), BrokerLoad(4, is_cordoned=True)], (1, 2, 3)) == [[2, 3]]
+
+
+@pytest.mark.parametrize(
+    ("known", "may_shrink"),
+    [(brokers(), False), (brokers(3), True), ([*brokers(), BrokerLoad(4, live=False)], True)],
+)
+def test_neither_a_chosen_number_nor_a_failure_lets_a_topic_shrink(known, may_shrink):
+    with pytest.raises(PlanError, match="cannot be emptied"):
+        _drained(known, (1, 2, 3), may_shrink=may_shrink)

@@ -13,13 +13,15 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from pegel.admin.admin import Admin
+from pegel.admin.types import PlacementDescription
 from pegel.client import AsyncClient
 from pegel.errors import PegelError
 from pegel.runtime.clock import Clock
 from pegel.text.plurals import counted
 from pegel.types import TopicPartition
 from pegel_tools.balance.limit import read_limit, set_limit
-from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad, PlanError
+from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad, Plan, PlanError
+from pegel_tools.balance.planner import beyond_repair, plan
 from pegel_tools.copying.asking import hidden_topics
 
 # Default number of partitions that move at the same time.
@@ -73,20 +75,24 @@ class ExecutionResult:
 
 async def look(admin: Admin, timeout: float) -> Cluster:
     """The cluster as it will be after the current reassignments. Raises PegelError."""
-    described, topics, moves, sizes, bounds = await asyncio.gather(
+    described, topics, moves, sizes = await asyncio.gather(
         admin.describe_cluster(timeout=timeout),
         admin.list_topics(internal=True, timeout=timeout),
         admin.list_reassignments(timeout=timeout),
         replica_sizes(admin, timeout),
-        _bounds(admin, timeout),
     )
+    placement = await _placement(admin, timeout)  # afterwards, so that it has all those topics
     by_partition = {move.partition: move for move in moves}
+    bounds, cordoned = placement.replicas_max, placement.cordoned
     brokers = tuple(
-        BrokerLoad(b.node_id, b.rack, not b.fenced, bounds.get(b.node_id, -1))
+        BrokerLoad(
+            b.node_id, b.rack, not b.fenced, bounds.get(b.node_id, -1), b.node_id in cordoned
+        )
         for b in described.brokers
     )
     partitions, moving = [], []
     for topic in topics:
+        may_shrink = topic.name in placement.shrinkable_topics
         for p in topic.partitions:
             key = TopicPartition(topic.name, p.partition)
             size = max((sizes.get((*key, broker), 0) for broker in p.replicas), default=0)
@@ -96,15 +102,38 @@ async def look(admin: Admin, timeout: float) -> Cluster:
                 before = tuple(b for b in move.replicas if b not in adding)
                 moving.append(Move(key, before, replicas, size, (), is_under_way=True))
             behind = tuple(b for b in replicas if b not in p.isr)
-            partitions.append(PartitionLoad(key, replicas, size, behind, adding, p.leader >= 0))
+            partitions.append(
+                PartitionLoad(key, replicas, size, behind, adding, p.leader >= 0, may_shrink)
+            )
     return Cluster(brokers, tuple(partitions), tuple(moving))
 
 
-async def _bounds(admin: Admin, timeout: float) -> dict[int, int]:
-    """The most replicas that each broker takes. Apache Kafka's brokers have no such bound."""
+async def _placement(admin: Admin, timeout: float) -> PlacementDescription:
+    """Apache Kafka has no such limits, and all of its numbers of replicas count as chosen."""
     with suppress(PegelError):  # The controller still refuses a move beyond a bound.
-        return {n.node_id: n.replicas_max for n in await admin.describe_nodes(timeout=timeout)}
-    return {}
+        return await admin.describe_placement(timeout=timeout)
+    return PlacementDescription()
+
+
+async def plan_drain(
+    client: AsyncClient, node: int, timeout: float, *, cordons: bool
+) -> tuple[Cluster, Plan, frozenset[TopicPartition]]:
+    """Return the cluster, the plan that empties a broker, and the partitions that have to stay.
+
+    With ``cordons``, the broker gets no further replicas, unless the drain is refused.
+
+    Raises:
+        PegelError, PlanError.
+    """
+    found = await look(client.admin, timeout)
+    is_down = any(b.node_id == node and not b.live for b in found.brokers)
+    stuck = beyond_repair(found.brokers, found.partitions, node) if is_down else frozenset()
+    planned = plan(found.brokers, found.partitions, leaving=[node], stuck=stuck, balance=False)
+    await check_nothing_hidden(client, found, node, timeout)
+    if not cordons:
+        return found, planned, stuck
+    await client.admin.cordon_broker(node, timeout=timeout)
+    return await plan_drain(client, node, timeout, cordons=False)  # with what has been added since
 
 
 async def check_nothing_hidden(
@@ -143,11 +172,13 @@ async def carry_out(
     *,
     concurrent: int = CONCURRENT_MOVES,
     limit: float | None = None,
+    keep_defaults: bool = True,
 ) -> ExecutionResult:
     """Execute the moves, wait for them, then elect the intended leaders.
 
     Args:
         limit: bytes per second that each broker may copy, until no partitions move any more.
+        keep_defaults: false if the user has chosen the number of replicas that the moves give.
 
     Raises:
         PegelError: the cluster did not respond within ``timeout`` seconds, or has no such throttle.
@@ -173,7 +204,9 @@ async def carry_out(
             if limit is not None:  # repeated, as the cluster removes it when idle
                 await set_limit(admin, limit, timeout)
             results = await admin.alter_reassignments(
-                {move.partition: move.after for move in begun.values()}, timeout=timeout
+                {move.partition: move.after for move in begun.values()},
+                keep_defaults=keep_defaults,
+                timeout=timeout,
             )
             for result in results:
                 if result.error is not None:
@@ -230,7 +263,7 @@ async def _check(
     """Moves that somebody else cancelled or changed have ended as well.
 
     A move has still done its job if another broker took the place of one that was down, unless
-    that is a broker that the move was to relieve.
+    that is a broker that the move was to relieve. The controller may also have added a replica.
     """
     topics = {t.name: t for t in await admin.list_topics(internal=True, timeout=timeout)}
     for move in moves:
@@ -239,7 +272,7 @@ async def _check(
             continue  # deleted in the meantime
         replicas = topic.partitions[move.partition.partition].replicas
         if (
-            len(replicas) != len(move.after)
+            len(replicas) < len(move.after)
             or not were_down >= set(move.after) - set(replicas)
             or not set(move.removed).isdisjoint(replicas)
         ):

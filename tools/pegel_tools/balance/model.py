@@ -18,13 +18,14 @@ class BrokerLoad:
     """One broker, as the planner sees it.
 
     ``live``: whether it can get replicas and lead. ``replicas_max``: the bound on its replicas, or
-    -1 if it has none.
+    -1 if it has none. A broker that ``is_cordoned`` is being drained, and gets no replicas.
     """
 
     node_id: int
     rack: str | None = None
     live: bool = True
     replicas_max: int = -1
+    is_cordoned: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +34,7 @@ class PartitionLoad:
 
     ``replicas``: preferred leader first. ``size_bytes`` is the size of a single replica.
     ``behind``: the replicas that are not in sync. ``adding``: those that a move is still copying.
+    ``may_shrink``: whether nobody has chosen the number of replicas.
     """
 
     partition: TopicPartition
@@ -41,6 +43,7 @@ class PartitionLoad:
     behind: tuple[int, ...] = ()
     adding: tuple[int, ...] = ()
     has_leader: bool = True
+    may_shrink: bool = False
 
 
 @dataclass(frozen=True, slots=True)

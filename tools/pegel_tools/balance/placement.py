@@ -25,7 +25,9 @@ class Placement:
     ) -> None:
         self.partitions = partitions
         self.rack = {b.node_id: b.rack for b in brokers}
-        self.staying = sorted(b.node_id for b in brokers if b.live and b.node_id not in leaving)
+        self.staying = sorted(
+            {b.node_id for b in brokers if b.live and not b.is_cordoned} - leaving
+        )
         self.racks = {self.rack[b] for b in self.staying if self.rack[b] is not None}
         self.replicas = [list(p.replicas) for p in partitions]
         self.count = dict.fromkeys(self.staying, 0)

@@ -2,7 +2,8 @@
 
 Pure. It works in this order; each step preserves what the previous ones achieved:
 
-1. move all replicas off the brokers that should be emptied;
+1. move all replicas off the brokers that should be emptied, or drop those that no broker is left
+   for, if nobody has chosen their number;
 2. spread partitions whose replicas share a rack unnecessarily over more racks;
 3. spread the replicas of each topic whose leaders could not be balanced otherwise;
 4. balance replica counts to within one, moving no more replicas than necessary;
@@ -71,7 +72,11 @@ def plan(
         known = ", ".join(str(b.node_id) for b in sorted(brokers, key=lambda b: b.node_id))
         raise PlanError(f"there is no broker {min(unknown)}; the brokers are {known}")
     state = Placement(brokers, partitions, gone)
-    _check_room(state, [p for p in partitions if p.partition not in stuck], gone)
+    for number, p in enumerate(partitions):
+        for giver in [b for b in p.replicas if b in gone and _can_shrink(brokers, p, gone)]:
+            state.drop(number, giver)
+            state.reasons[number] = [f"only {counted(len(state.staying), 'broker')} will be left"]
+    _check_room(state, gone, stuck)
     _evacuate(state, gone, stuck)
     # An exchange may make others possible, so repeat until nothing changes.
     moved = -1
@@ -93,24 +98,40 @@ def beyond_repair(
     brokers: Sequence[BrokerLoad], partitions: Sequence[PartitionLoad], dead: int
 ) -> frozenset[TopicPartition]:
     """Partitions whose replica on a dead broker has no leader to copy from, or nowhere to go."""
-    live = {b.node_id for b in brokers if b.live}
+    receivers = {b.node_id for b in brokers if b.live and not b.is_cordoned}
     return frozenset(
         p.partition
         for p in partitions
-        if dead in p.replicas and (not p.has_leader or live.issubset(p.replicas))
+        if dead in p.replicas
+        and (not p.has_leader or receivers.issubset(p.replicas))
+        and not _can_shrink(brokers, p, {dead})
     )
 
 
-def _check_room(state: Placement, partitions: Sequence[PartitionLoad], leaving: set[int]) -> None:
+def _can_shrink(brokers: Sequence[BrokerLoad], p: PartitionLoad, leaving: set[int]) -> bool:
+    """Whether the partition does without its replicas on the ``leaving`` brokers.
+
+    Every other broker must have a replica already. Those brokers must be live, because the move
+    could not finish otherwise.
+    """
+    if not p.may_shrink or not p.has_leader or len(p.replicas) < 2:
+        return False
+    others = (b for b in brokers if b.node_id not in leaving and not b.is_cordoned)
+    has_replica = [b.live and b.node_id in p.replicas for b in others]
+    return bool(has_replica) and all(has_replica)
+
+
+def _check_room(state: Placement, leaving: set[int], stuck: Collection[TopicPartition]) -> None:
     """Check that enough brokers remain for the replicas of every partition."""
     if not leaving:
         return
     left = len(state.staying)
     cramped = {
-        p.partition.topic: len(p.replicas)
-        for p in partitions
-        if (moved := leaving.intersection(p.replicas))
-        and len(moved) > len(set(state.staying).difference(p.replicas))
+        p.partition.topic: len(replicas)
+        for p, replicas in zip(state.partitions, state.replicas, strict=True)
+        if p.partition not in stuck
+        and (moved := leaving.intersection(replicas))
+        and len(moved) > len(set(state.staying).difference(replicas))
     }
     if cramped:
         topic, factor = max(cramped.items(), key=lambda item: (item[1], item[0]))

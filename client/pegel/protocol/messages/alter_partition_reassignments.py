@@ -6,6 +6,7 @@ replicas stays as it is. Flexible from version 0.
 
 from __future__ import annotations
 
+from pegel.protocol.api_keys import FIRST_OWN_TAG
 from pegel.protocol.schema import Message, Struct, array, boolean, int16, int32, string
 
 
@@ -23,6 +24,10 @@ class AlterPartitionReassignmentsRequest(Message):
     timeout_ms: int = int32("0+", 60000)
     allow_replication_factor_change: bool = boolean("1+", True)
     topics: list[ReassignableTopic] = array(ReassignableTopic, "0+")
+    # Only Pegel has these two. The broker gets no new replicas until it is restarted.
+    cordoned_broker_id: int = int32("0+", -1, tag=FIRST_OWN_TAG)
+    # The request chooses no topic's number of replicas, even if it changes one.
+    keeps_defaults: bool = boolean("0+", tag=FIRST_OWN_TAG + 1)
 
 
 class ReassignablePartitionResponse(Struct):

@@ -9,7 +9,7 @@ from pegel.protocol.schema import Message, Struct, array, boolean, int16, int32,
 
 
 class DescribeNodesRequest(Message):
-    pass
+    with_topics: bool = boolean("0+", tag=0)
 
 
 class DescribedDamage(Struct):
@@ -66,3 +66,7 @@ class DescribeNodesResponse(Message):
     error_message: str | None = string("0+", None, nullable="0+")
     nodes: list[DescribedNode] = array(DescribedNode, "0+")
     countdowns: list[DescribedCountdown] = array(DescribedCountdown, "0+", tag=0)
+    # The brokers that are being drained, whether they are live or not.
+    cordoned: list[int] = array("int32", "0+", tag=1)
+    # With ``with_topics``: those that may lose a replica if too few brokers remain.
+    shrinkable_topics: list[str] = array("string", "0+", tag=2)

@@ -102,6 +102,7 @@ def balance(
         from pegel_tools.balance.execution import look
         from pegel_tools.balance.planner import plan
         from pegel_tools.dry_run.rights import check_move_rights
+        from pegel_tools.health.judging.checks.node_findings import cordoned_text
 
         were_live: set[int] = set()
 
@@ -114,6 +115,9 @@ def balance(
             known, were_live = known and live == were_live, live
             if planned.moves or as_json or not known:
                 rebuilds = await _rebuilds(client, found, timeout)
+                for broker in found.brokers:
+                    if broker.live and broker.is_cordoned:
+                        echo(f"pegel: {cordoned_text(broker.node_id)}", err=True)
                 show_plan(
                     planned, found, rebuilds, show_all=show_all, as_json=as_json, execute=carry_out
                 )
@@ -169,8 +173,9 @@ async def drain(
 ) -> None:
     """Empty a broker: move its leaders and replicas to the others without losing anything.
 
-    Then you can stop the broker and remove it (pegel cluster remove). Refused if too few brokers
-    would remain for a topic's replicas.
+    Then you can stop the broker and remove it (pegel cluster remove). The broker gets no new
+    replicas until it is restarted. If too few brokers remain, topics with the default number of
+    replicas lose one. The command is refused if such a topic's number was chosen.
 
     If the broker is down, its replicas are rebuilt from the others now, instead of after
     replica.replacement.timeout.ms. Replicas that cannot be rebuilt stay, and the exit code is 1.
@@ -180,24 +185,21 @@ async def drain(
     pegel cluster drain 3
     pegel cluster drain 3 --limit 20MB/s   copy at most 20 MB/s to each broker
     """
-    from pegel_tools.balance.execution import check_nothing_hidden, look
-    from pegel_tools.balance.planner import beyond_repair, plan
+    from pegel_tools.balance.execution import plan_drain
     from pegel_tools.dry_run.rights import check_move_rights
 
     async with connect(bootstrap, timeout) as client:
-        found = await look(client.admin, timeout)
+        found, planned, stuck = await plan_drain(client, node, timeout, cordons=execute)
         is_down = any(b.node_id == node and not b.live for b in found.brokers)
-        stuck = beyond_repair(found.brokers, found.partitions, node) if is_down else frozenset()
-        planned = plan(found.brokers, found.partitions, leaving=[node], stuck=stuck, balance=False)
-        await check_nothing_hidden(client, found, node, timeout)
         if planned.moves or as_json:
             show_plan(planned, found, show_all=show_all, as_json=as_json, execute=execute)
+        warn_of_fewer_replicas(planned)
         todo = found.with_moving(planned.moves, lambda move: node in move.removed)
         if todo and execute:
             failed = await apply(client, todo, timeout, concurrent, limit, quiet=as_json)
             if failed:
                 fail(failed)
-        elif todo:
+        elif not execute:
             await check_move_rights(client, timeout)
         if stuck:
             fail(
@@ -212,6 +214,19 @@ async def drain(
         else:
             first = "if it is gone for good," if is_down else "stop it, then"
             echo(f"broker {node} is empty: {first} run `pegel cluster remove {node}`")
+
+
+def warn_of_fewer_replicas(planned: Plan) -> None:
+    """Say that a drain's plan lowers the default number of replicas, if it does."""
+    shrinking = [move for move in planned.moves if len(move.after) < len(move.before)]
+    if shrinking:
+        topics = counted(len({move.partition.topic for move in shrinking}), "topic")
+        left = counted(min(len(move.after) for move in shrinking), "replica")
+        echo(
+            f"pegel: this leaves {topics} with {left} and a default min.insync.replicas of 1, "
+            "until another broker joins",
+            err=True,
+        )
 
 
 async def _rebuilds(client: AsyncClient, found: Cluster, timeout: float) -> list[Rebuild]:
@@ -251,7 +266,9 @@ async def change_replication(
         show_plan(planned, found, show_all=False, as_json=False)
     todo = found.with_moving(planned.moves, lambda move: move.partition.topic == topic)
     if todo and not dry_run:
-        failed = await apply(client, todo, timeout, concurrent, limit, quiet=quiet)
+        failed = await apply(
+            client, todo, timeout, concurrent, limit, quiet=quiet, keep_defaults=False
+        )
         if failed:
             fail(failed)
     elif todo:

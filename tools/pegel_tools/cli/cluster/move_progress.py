@@ -33,6 +33,7 @@ async def apply(
     limit: float | None,
     *,
     quiet: bool,
+    keep_defaults: bool = True,
 ) -> str:
     """Execute the moves and show their progress; returns what failed, in one line, or ""."""
     from pegel.runtime.clock import RealClock
@@ -60,6 +61,7 @@ async def apply(
             report,
             concurrent=concurrent,
             limit=limit,
+            keep_defaults=keep_defaults,
         )
 
     if not quiet:

@@ -13,6 +13,7 @@ from pegel_tools.cli.cluster.balance import (
     limit_option,
     show_plan,
     until_forgotten,
+    warn_of_fewer_replicas,
 )
 from pegel_tools.cli.cluster.move_progress import apply
 from pegel_tools.cli.cluster.quorum import parse_controller
@@ -65,8 +66,8 @@ async def replace(
     pegel cluster replace
     pegel cluster replace 2 --voter 4@broker-4:9093
     """
-    from pegel_tools.balance.execution import check_nothing_hidden, look
-    from pegel_tools.balance.planner import plan
+    from pegel_tools.balance.execution import look, plan_drain
+    from pegel_tools.balance.model import Plan
     from pegel_tools.balance.replacement import (
         check_replaceable,
         check_successor,
@@ -93,10 +94,11 @@ async def replace(
             check_successor(*parse_controller(successor), lost, cluster, quorum)
         elif voter is not None and parse_controller(voter)[0] not in voters:
             echo(f"--voter is not used: no controller has to take the place of node {lost}")
-        leaving = [b.node_id for b in found.brokers if b.node_id == lost]  # none for an arbiter
-        if leaving:
-            await check_nothing_hidden(client, found, lost, timeout)
-        planned = plan(found.brokers, found.partitions, leaving=leaving, balance=False)
+        is_broker = any(b.node_id == lost for b in found.brokers)
+        planned = Plan((), {}, {})
+        if is_broker:
+            found, planned, _ = await plan_drain(client, lost, timeout, cordons=execute)
+        warn_of_fewer_replicas(planned)
         if not execute:
             await check_move_rights(client, timeout)
             if successor is not None:
@@ -121,7 +123,7 @@ async def replace(
         todo = found.with_moving(planned.moves, lambda move: lost in move.removed)
         if todo and (failed := await apply(client, todo, timeout, concurrent, limit, quiet=False)):
             fail(failed)
-        if leaving:
+        if is_broker:
             found = await look(admin, timeout)
             if any(b.node_id == lost and b.live for b in found.brokers):
                 fail(f"broker {lost} has come back: stop it, and run this command again")

@@ -32,6 +32,7 @@ from pegel_tools.health.judging.checks.config_mismatch import Settings, settings
 from pegel_tools.health.judging.checks.disk_space import is_full, led_from
 from pegel_tools.health.judging.checks.groups import GroupState, group_problems, hanging_problems
 from pegel_tools.health.judging.checks.node_findings import (
+    cordon_problems,
     correction_problems,
     held_expiry_problems,
     late_clock_problems,
@@ -205,12 +206,15 @@ def judge_in_steps(facts: ClusterFacts) -> Steps[HealthVerdict]:
     if undecided is None:
         found += waiting_problems(topics, facts.elections, brokers.live)
         found += recent_loss_problems(topics, facts.elections)
-        found += single_replica_problems(cluster, topics)
+        cordoned = {node.node_id for node in facts.nodes if node.is_cordoned}
+        staying = [broker for broker in cluster.brokers if broker.node_id not in cordoned]
+        remaining = replace(cluster, brokers=tuple(staying))
+        found += [*cordon_problems(facts.nodes), *single_replica_problems(remaining, topics)]
         if facts.quorum is not None:
             found += quorum_problems(facts.quorum, facts.here)
             found += only_voter_problems(cluster, facts.quorum)
             found += replication_problems(
-                cluster, facts.quorum, topics, facts.min_insync_replicas, facts.settings
+                remaining, facts.quorum, topics, facts.min_insync_replicas, facts.settings
             )
         known = {broker.node_id for broker in cluster.brokers}  # others do not report clocks
         # Otherwise, the disk explains it.

@@ -5,8 +5,15 @@ from __future__ import annotations
 import logging
 from contextlib import suppress
 
-from pegel import AsyncClient, BrokerError, ErrorCode, TopicExistsError, TopicNotFoundError
-from pegel.admin.types import TopicDescription
+from pegel import (
+    AsyncClient,
+    BrokerError,
+    ErrorCode,
+    PegelError,
+    TopicExistsError,
+    TopicNotFoundError,
+)
+from pegel.admin.types import ConfigSource, TopicDescription
 
 _log = logging.getLogger("pegel.registry")
 
@@ -63,7 +70,20 @@ async def _describe_or_create(client: AsyncClient, name: str) -> TopicDescriptio
     return await client.admin.describe_topic(name)
 
 
+async def _has_safe_default(client: AsyncClient) -> bool:
+    """Whether topics get enough replicas without asking. Only those follow a shrinking cluster."""
+    with suppress(PegelError):  # The registry's login may lack the right to ask.
+        broker = next(b for b in (await client.admin.describe_cluster()).brokers if not b.fenced)
+        for each in await client.admin.describe_config("broker", str(broker.node_id)):
+            if each.name == "default.replication.factor":
+                return each.source is ConfigSource.DEFAULT and each.value == str(_REPLICAS)
+    return False
+
+
 async def _create(client: AsyncClient, name: str) -> None:
+    if await _has_safe_default(client):
+        await client.create_topic(name, partitions=1, config=_CONFIG)
+        return
     try:
         config = _CONFIG | {"min.insync.replicas": _REPLICAS - 1}
         await client.create_topic(name, partitions=1, replication=_REPLICAS, config=config)

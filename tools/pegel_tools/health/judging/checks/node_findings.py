@@ -154,6 +154,25 @@ def correction_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
     ]
 
 
+def cordoned_text(broker: int) -> str:
+    return f"broker {broker} was drained, so it gets no replicas until it is restarted"
+
+
+def cordon_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
+    """Drained brokers that still run. An operator has asked for that, so this is only a note."""
+    return [
+        Problem(
+            Health.HEALTHY,
+            cordoned_text(node.node_id),
+            f"stop it and run `pegel cluster remove {node.node_id}`, or restart it to use it again",
+            "cordoned",
+            {"broker": node.node_id},
+        )
+        for node in nodes
+        if node.is_cordoned
+    ]
+
+
 def overload_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
     """Brokers that hold up writes under load. No replica is missing, so this is only a note."""
     return [
