@@ -21,6 +21,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from pegel.runtime.disks.disk import Disk, File
+from pegel.runtime.disks.file_identity import is_copy
 from pegel_controller.raft.wal_format import HEADER_SIZE, first_payload, frame
 
 FILE = "synced-end"
@@ -53,17 +54,16 @@ class SyncedEnd:
 
     def is_copy(self) -> bool:
         """Whether this file is a copy: its identity differs from the one stored in the note."""
-        identity = self._payload()[_POSITION.size :]
-        return bool(identity) and identity != self._disk.identity(self.path).encode()
+        identity = self._payload()[_POSITION.size :].decode(errors="replace")
+        return bool(identity) and is_copy(identity, self._disk.identity(self.path))
 
     def begin(self, end: Position) -> bool:
         """Note that the node runs. Return whether the log is a copy that is yet to be accepted."""
         payload = self._payload()
         state = self._data()[HEADER_SIZE + len(payload) :][:1] if payload else b""
-        is_copy = state == _COPY or self.is_copy()
-        self._state = _COPY if is_copy else _RUNNING
+        self._state = _COPY if state == _COPY or self.is_copy() else _RUNNING
         self.write(end)
-        return is_copy
+        return self._state == _COPY
 
     def accept_copy(self) -> None:
         """Sync this change, or a power cut would make the log a copy again."""

@@ -6,7 +6,7 @@ handles the same loss after a power failure, provided that it is told. The copy 
 is consistent, but may be old as well.
 
 A file in the directory has the identity of ``meta.properties``, which is never written again. In
-a copy, that identity differs. Everything here blocks.
+a copy, that identity differs, if the file system can tell. Everything here blocks.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from pegel.runtime.disks.disk import Disk
+from pegel.runtime.disks.file_identity import is_copy
 from pegel_broker.log.checkpoint_files import META_PROPERTIES_FILE
 from pegel_broker.log.segments.segment import read_if_there, remove_leftover
 
@@ -40,7 +41,7 @@ def read_origin(disk: Disk, path: str) -> Origin:
     if data is None:
         return Origin(is_copy=False, copy_id="", is_noted=False)
     identity, _, copy_id = data.decode(errors="replace").strip().partition(" ")
-    return Origin(identity != disk.identity(f"{path}/{META_PROPERTIES_FILE}"), copy_id)
+    return Origin(is_copy(identity, disk.identity(f"{path}/{META_PROPERTIES_FILE}")), copy_id)
 
 
 def write_origin(disk: Disk, path: str, copy_id: str) -> None:

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from pegel.runtime.disks import disk
+from pegel.runtime.disks.file_identity import is_copy
 
 MOUNTS = """\
 22 26 0:20 / /proc rw,nosuid shared:5 - proc proc rw
@@ -76,3 +77,22 @@ def test_a_missing_operation_is_no_failure(
         assert real.usage(path) == (0, 0)
     with pytest.raises(disk.SyncError):  # Records must not pass for synced.
         real.open(f"{path}/file", create=True).sync()
+
+
+@pytest.mark.parametrize(
+    ("noted", "present", "expected"),
+    [
+        ("12-500", "12-500", False),
+        ("12-500", "12-900", True),  # a restored file with a reused inode number
+        ("12-500", "34-500", False),  # the numbers change with each mount
+        ("12-500", "12-0", False),  # the system call for birth times is blocked now
+        ("12-0", "34-0", True),
+        ("0-0", "0-0", False),
+        ("12-0", "0-0", False),  # noted by 0.9.0 on a file system that gives no evidence
+        ("12-500", "0-0", True),  # moved to such a file system
+        ("0-0", "12-500", True),  # and back
+        ("", "0-0", True),  # emptied by an operator
+    ],
+)
+def test_a_file_is_a_copy_only_on_evidence(noted: str, present: str, expected: bool) -> None:
+    assert is_copy(noted, present) is expected
