@@ -63,7 +63,7 @@ def _survivor(node: MemoryNode, random: Random | None) -> MemoryNode:
         kept = b"".join(old if old == new or random.random() < 0.3 else new for old, new in pairs)
     fresh = MemoryNode()
     fresh.changed_ms, fresh.identity, fresh.origin = node.changed_ms, node.identity, node.origin
-    fresh.data, fresh.durable = bytearray(kept), kept
+    fresh.data, fresh.durable, fresh.allocated = bytearray(kept), kept, node.allocated
     return fresh
 
 

@@ -34,6 +34,10 @@ JOURNAL_MARK = (
 )
 # In the folder of a damaged log, this file has the log's entries of the journal.
 UNREPLAYED_FILE = "unreplayed-journal"
+# This empty file is in the folder of a log whose replay has found no room on the disk.
+WAITING_FILE = "awaits-journal"
+# This file reserves as much disk space as a replay of the journal may need.
+REPLAY_ROOM_FILE = "replay-room"
 # A journal whose records could not all be replayed is moved to a folder with such a name. There,
 # a checkpoint says where each log ended after the replay. Its topics are written as ``NAME/ID``.
 SET_ASIDE_JOURNAL = re.compile(r"journal\.[0-9a-f]{32}-stray")

@@ -17,6 +17,7 @@ _NAMES = (
     files.LEADER_EPOCH_CHECKSUM_FILE,
     files.COMPACTED_FILE,
     files.UNREPLAYED_FILE,
+    files.WAITING_FILE,
 )
 # The files of segments, producer snapshots, and the start marker.
 _NUMBERED = re.compile(r"\d{20}\.\w+|before-\d{20}")

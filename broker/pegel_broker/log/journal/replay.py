@@ -47,6 +47,11 @@ class JournaledBatches:
     was_kept: bool
     report: Callable[[str], None]
 
+    @property
+    def size(self) -> int:
+        """The most bytes that the replay appends."""
+        return sum(len(stretch.batches) for stretch in self.stretches)
+
     def reach(self, end: int) -> int:
         """Return the offset up to which the batches can continue a log that ends at ``end``."""
         for stretch in self.stretches:
@@ -91,7 +96,11 @@ def _continue(segment: File, end: int, stretch: Stretch) -> bool:
     last, size = batches[previous:position], segment.size()
     if size and last and segment.read(max(0, size - len(last)), len(last)) != last:
         return False
-    segment.append([batches[position:]])
+    try:
+        segment.append([batches[position:]])
+    except OSError:
+        segment.truncate(size)  # On a full disk, the start needs that room for other things.
+        raise
     return True
 
 
@@ -119,6 +128,11 @@ class FoundJournal:
         self.damage += kept.damage
         stretches = kept.stretches.get(key, []) + self.stretches.pop(key, [])
         return JournaledBatches(folder, key, stretches, data is not None, self._on_left_over)
+
+    def restrict_to(self, logs: Iterable[tuple[UUID, int]]) -> None:
+        """Forget the batches of all other logs, by topic id and partition."""
+        keys = {journal_format.key_of(*log) for log in logs}
+        self.stretches = {key: found for key, found in self.stretches.items() if key in keys}
 
     def _on_left_over(self, finding: str) -> None:
         self.damage.append(finding)

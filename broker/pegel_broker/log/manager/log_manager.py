@@ -11,6 +11,7 @@ from functools import partial
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Disk, World
 from pegel.runtime.disks.reserved_space import AUTOMATIC
+from pegel.runtime.disks.retry import is_temporary
 from pegel.runtime.disks.watch import WatchedQueue
 from pegel.runtime.scheduling.steps import Steps
 from pegel_broker.log.checkpoint_files import (
@@ -29,6 +30,7 @@ from pegel_broker.log.loading.load import Contents, LoadedLog
 from pegel_broker.log.manager import open_directory
 from pegel_broker.log.manager.close_directory import close_directory
 from pegel_broker.log.manager.folder_names import FolderNames
+from pegel_broker.log.manager.late_replay import replay_late
 from pegel_broker.log.manager.refused_log import OfflineLog
 from pegel_broker.log.open_files import UNLIMITED_FILES, OpenFiles
 from pegel_broker.log.partition_log import PartitionLog
@@ -216,6 +218,7 @@ class LogManager:
         if isinstance(found.loaded, open_directory.DamagedLog):
             log = OfflineLog(checkpoints, key, found.folder, self.config, found.loaded)
             checkpoints.refused[key] = found.loaded.checkpointed
+            checkpoints.directory.journal.is_held |= log.awaits_room
         else:
             log = PartitionLog(checkpoints, *key, found.folder, self.config, found.loaded)
             checkpoints.logs[key] = log.state
@@ -223,6 +226,33 @@ class LogManager:
                 checkpoints.mark_epochs(log.state)
         log.on_deleted = self._on_deleted
         self._logs[key] = log
+
+    @property
+    def awaits_room(self) -> bool:
+        """Whether ``replay_waiting`` has anything left to do."""
+        return any(d.journal.is_held and d.offline is None for d in self.directories)
+
+    async def replay_waiting(self, on_replaced: Callable[[PartitionLog], None]) -> None:
+        """Load the logs whose replay had found no room, as far as their disks have room now.
+
+        ``on_replaced`` gets each placeholder that has made way for a log.
+        """
+        for checkpoints in self._checkpoints:
+            directory = checkpoints.directory
+            if not directory.journal.is_held or directory.offline is not None:
+                continue
+            offline = [log for log in self._logs_of(checkpoints) if isinstance(log, OfflineLog)]
+            try:
+                found = await replay_late(checkpoints, offline)
+            except OSError as error:
+                if not is_temporary(error):
+                    directory.fail(f"{type(error).__name__}: {error}")
+                continue
+            for log in found:
+                placeholder = self._logs.pop((log.topic, log.partition))
+                del checkpoints.refused[log.topic, log.partition]
+                self._adopt(checkpoints, log)
+                on_replaced(placeholder)
 
     @property
     def is_behind(self) -> bool:

@@ -269,6 +269,14 @@ class MetadataApplier:
             self._partitions.offline[key] = reason
         self._update_replica(key)
 
+    def reopen(self, placeholder: PartitionLog) -> None:
+        """Give a replica the log that has taken the place of its offline ``placeholder``."""
+        replica = self._partitions.get(placeholder.topic, placeholder.partition)
+        if replica is not None and replica.log is placeholder:
+            self._remove(replica)
+            self._update_replica((replica.topic_id, placeholder.partition))
+            self._on_offline()
+
     def accept_copy(self, replica: LocalReplica) -> None:
         """Keep a log that was found in a copied directory."""
         self._roles.accept_copy(replica)

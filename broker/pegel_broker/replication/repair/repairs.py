@@ -10,6 +10,7 @@ from itertools import islice
 from pegel.runtime import Clock
 from pegel.runtime.scheduling.timeouts import end_tasks, shielded
 from pegel_broker.log.manager.log_manager import LogManager
+from pegel_broker.log.partition_log import PartitionLog
 from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.succession import Succession
 from pegel_broker.replication.leader.without_lease import AskBroker
@@ -35,6 +36,8 @@ _log = logging.getLogger("pegel.broker")
 REFUSAL_INTERVAL = 60.0
 # Seconds until a repair that has failed unexpectedly goes on.
 RETRY_INTERVAL = 10.0
+# Seconds between two attempts to replay the journal for the logs that wait for room.
+ROOM_INTERVAL = 2.0
 
 
 class Repairs:
@@ -92,6 +95,18 @@ class Repairs:
             self._on_damage(log.topic, log.partition)
         if self._is_new_copy:
             self._spawn(self._settle_copies(is_moved=is_moved))
+        if self._logs.awaits_room:
+            self._spawn(self._await_room())
+
+    async def _await_room(self) -> None:
+        """Bring back the replicas whose replay has found no room at the start."""
+        while self._logs.awaits_room:
+            await asyncio.sleep(ROOM_INTERVAL)
+            await self._logs.replay_waiting(self._on_replayed)
+
+    def _on_replayed(self, placeholder: PartitionLog) -> None:
+        self._context.applier.reopen(placeholder)
+        self._on_damage(placeholder.topic, placeholder.partition)
 
     @property
     def _is_new_copy(self) -> bool:
