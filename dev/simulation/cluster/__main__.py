@@ -2,8 +2,8 @@
 
 ``--seeds 1000`` runs seeds 0 to 999 on all cores and prints one line of figures. For a seed that
 fails, it prints which faults are needed and the command that repeats it. ``--seed 7`` runs one
-seed. From 4000000000 on, seeds have the default settings and many power cuts. From 10000000000 on,
-every seed has wrong host names.
+seed. From 4000000000 on, seeds have the default settings and many power cuts. From 6000000000 on,
+they only check that uneven sites recover. From 10000000000 on, every seed has wrong host names.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from pathlib import Path
 from dev.simulation.cluster.campaign import COMMAND, many
 from dev.simulation.cluster.kernel import SimLoop, Trace
 from dev.simulation.cluster.plan import draw_shape
+from dev.simulation.cluster.recovery import RECOVERY_SEEDS, draw_site
 from dev.simulation.cluster.simulate import _Run, simulate
 from dev.support.command import count
 
@@ -60,7 +61,7 @@ def _some(options: argparse.Namespace) -> int:
         if options.digest:
             print(report.digest)
         else:
-            print(f"seed {seed}: {draw_shape(seed)}")
+            print(f"seed {seed}: {(draw_site if seed in RECOVERY_SEEDS else draw_shape)(seed)}")
             for number, fault in enumerate(report.faults):
                 print(f"  fault {number if only is None else only[number]}: {fault}")
             for violation in report.violations:

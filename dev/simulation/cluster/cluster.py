@@ -58,6 +58,7 @@ class Cluster(Stage):
         self.voter_changes: list[asyncio.Task[None]] = []  # started by operators
         self.work_ends = False  # workloads finish what they are doing, and stop
         self.nodes: dict[int, NodeMachine] = {}
+        self.retired: set[int] = set()  # nodes that do not belong to the cluster, now or yet
         self.clients: dict[str, Machine] = {}
         random = Random(f"{seed}-cluster")
         ids = range(1, shape.nodes + 1)
@@ -119,8 +120,23 @@ class Cluster(Stage):
         self.violations.append(f"{text} (at {self.now:.3f} s)")
 
     def start(self) -> None:
-        for machine in self.nodes.values():
-            machine.start()
+        for n, machine in self.nodes.items():
+            if n not in self.retired:
+                machine.start()
+
+    def retire(self, n: int, *, is_planned: bool = False) -> None:
+        """Kill a node for good, or stop it if that ``is_planned``."""
+        machine = self.nodes[n]
+        self.retired.add(n)
+        machine.down = 1
+        if is_planned:
+            machine.stop()
+        else:
+            machine.kill()
+
+    def recruit(self, n: int) -> None:
+        self.retired.remove(n)
+        self.nodes[n].release()
 
     def client(
         self, name: str, tls: pegel.Tls | None = None

@@ -76,7 +76,7 @@ def unhealthy(
         return f"controllers {sorted(without_vote)} do not vote"
     image = cluster.image()
     for n, machine in cluster.nodes.items():
-        if n == but_for:
+        if n == but_for or n in cluster.retired or "broker" not in machine.config.roles:
             continue
         node = machine.node
         if node is None or not node.ready.is_set() or node.session is None:
@@ -147,7 +147,7 @@ def _was_unclean(cluster: Cluster, stray_folder: str) -> bool:
 def _segments(cluster: Cluster) -> Iterator[tuple[int, str, str]]:
     """Node, partition and name of each segment file that no fault has damaged."""
     for n, machine in cluster.nodes.items():
-        if machine.disk.may_be_damaged:
+        if machine.disk.may_be_damaged or n in cluster.retired:
             continue
         for path in machine.disk.files:
             folder, _, name = path.removeprefix(f"{LOGS}/").rpartition("/")

@@ -179,7 +179,9 @@ def heal(cluster: Cluster) -> None:
         network.mend(*path)
     network.slow.clear()
     network.names.correct_all()
-    for machine in cluster.nodes.values():
+    for n, machine in cluster.nodes.items():
+        if n in cluster.retired:
+            continue
         machine.disk.crash_in, machine.disk.slow, machine.disk.failing = None, 0.0, False
         machine.disk.fault = None
         machine.disk.free()

@@ -7,7 +7,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from random import Random
 from unittest.mock import patch
 
@@ -59,6 +59,7 @@ from dev.simulation.cluster.progress import (
     readers_behind,
     write_one,
 )
+from dev.simulation.cluster.recovery import RECOVERY_SEEDS, has_recovery, run_recovery
 from dev.simulation.cluster.site_faults import LostMajority
 from dev.simulation.cluster.starvation import has_starvation, run_starvation
 from dev.simulation.cluster.thresholds import small_thresholds
@@ -398,8 +399,13 @@ def simulate(
     ``digest`` requests the hash of the trace, ``keep_trace`` also the trace itself.
     """
     began = time.process_time()
+    trace = Trace(keep=keep_trace, hashed=digest)
+    if seed in RECOVERY_SEEDS:
+        with _collected_at_the_end():
+            report = _report(run_recovery(seed, trace), [])
+        return replace(report, took=time.process_time() - began)
     with _collected_at_the_end():
-        report = _simulate(seed, only, Trace(keep=keep_trace, hashed=digest))
+        report = _simulate(seed, only, trace)
         if not report.violations:
             report.violations += run_lease_trial(seed)
         if bit_rot.has_bit_rot(seed) and not report.violations:
@@ -409,6 +415,8 @@ def simulate(
             report.damaged = rotten.damaged
         if has_starvation(seed):
             report.violations += run_starvation(seed)
+        if has_recovery(seed):
+            report.violations += [f"recovery: {line}" for line in run_recovery(seed).violations]
         if has_applications(seed):
             report.violations += run_applications(seed)
         if (disaster := disaster_of(seed)) is not None:
@@ -445,22 +453,28 @@ def _simulate(seed: int, only: Sequence[int] | None, trace: Trace, *, rots: bool
     # second, most missed notifications are detected.
     full_round = patch.object(follower_fetch, "FULL_ROUND_SECONDS", 1.0 if seed % 2 else 1e9)
     with run.observer.installed(), full_round, small_thresholds(seed), few_batches_in_memory(seed):
-        violations = run_scenario(cluster, run.run)
+        run_scenario(cluster, run.run)
+    return replace(
+        _report(cluster, run.chosen),
+        appends=run.observer.appends,
+        healed_in=run.healed_in,
+        damaged=Counter() if run.rot is None else run.rot.kinds,
+    )
+
+
+def _report(cluster: Cluster, faults: list[Fault]) -> Report:
+    history = cluster.history
     return Report(
-        seed,
-        run.chosen,
-        violations,
+        cluster.seed,
+        faults,
+        cluster.violations,
         cluster.trace.digest,
-        cluster.now,
-        0.0,
-        cluster.trace.events,
-        run.observer.appends,
-        sum(sent.acknowledged for sent in cluster.history.sent.values()),
-        sum(len(part) for parts in cluster.history.reads.values() for part in parts),
-        run.healed_in,
-        cluster.trace.lines,
-        Counter() if run.rot is None else run.rot.kinds,
-        sum((machine.disk.shown for machine in cluster.nodes.values()), Counter()),
+        simulated=cluster.now,
+        events=cluster.trace.events,
+        acknowledged=sum(sent.acknowledged for sent in history.sent.values()),
+        read=sum(len(part) for parts in history.reads.values() for part in parts),
+        trace=cluster.trace.lines,
+        habits=sum((machine.disk.shown for machine in cluster.nodes.values()), Counter()),
     )
 
 

@@ -27,6 +27,7 @@ class Paths:
         cuts: (from, to, port) of hosts whose packets are lost, with the number of causes; the port
             is that of the listener, in both directions, or ``ANY_PORT``.
         slow: maximum extra delay in seconds for a (from, to) pair.
+        distances: by host, the lasting delay in seconds of its way to and from other hosts.
         discarding: names of the hosts and processes that can make the kernel discard unsent data.
             Elsewhere such data still arrives, as it does from other clients, so that brokers get
             late requests.
@@ -38,6 +39,7 @@ class Paths:
         self.latency = (0.0001, 0.0006)
         self.cuts: dict[tuple[str, str, int], int] = {}
         self.slow: dict[tuple[str, str], float] = {}
+        self.distances: dict[str, float] = {}
         self.discarding: set[str] = set()
         self.off: set[str] = set()  # hosts without power; only for lookups, never iterated
         self.connections: dict[int, tuple[SimTransport, SimTransport]] = {}
@@ -48,6 +50,8 @@ class Paths:
             return 0.00002
         low, high = self.latency
         delay = low + (high - low) * self.random.random()
+        if self.distances:
+            delay += self.distances.get(source, 0.0) + self.distances.get(target, 0.0)
         extra = self.slow.get((source, target))
         if extra is not None:
             delay += extra * self.random.random()

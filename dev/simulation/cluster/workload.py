@@ -58,7 +58,7 @@ async def make_topics(cluster: Cluster, client: pegel.AsyncClient) -> None:
     )
 
 
-async def _produce(
+async def produce(
     cluster: Cluster,
     client: pegel.AsyncClient,
     name: str,
@@ -120,14 +120,14 @@ async def _produce(
 async def idempotent(cluster: Cluster, client: pegel.AsyncClient, name: str, r: Random) -> None:
     """acks=all with min.insync.replicas=2: nothing is lost, duplicated or reordered."""
     pause = r.choice((0.1, 0.5, 0.5, 1.0))
-    await _produce(
+    await produce(
         cluster, client, name, r, topic=MAIN, partitions=PARTITIONS, acks="all", pause=pause
     )
 
 
 @workload(0.3)
 async def idempotent_too(cluster: Cluster, client: pegel.AsyncClient, name: str, r: Random) -> None:
-    await _produce(
+    await produce(
         cluster, client, name, r, topic=MAIN, partitions=PARTITIONS, acks="all", pause=0.8
     )
 
@@ -136,13 +136,13 @@ async def idempotent_too(cluster: Cluster, client: pegel.AsyncClient, name: str,
 async def quick(cluster: Cluster, client: pegel.AsyncClient, name: str, r: Random) -> None:
     """acks=1 or 0: records may be lost, but not after they were read."""
     acks = r.choice((1, 1, 0))
-    await _produce(cluster, client, name, r, topic=FAST, partitions=1, acks=acks, pause=0.4)
+    await produce(cluster, client, name, r, topic=FAST, partitions=1, acks=acks, pause=0.4)
 
 
 @workload(0.5)
 async def quick_too(cluster: Cluster, client: pegel.AsyncClient, name: str, r: Random) -> None:
     """On the other host: during a cut, each may have a broker that considers itself the leader."""
-    await _produce(cluster, client, name, r, topic=FAST, partitions=1, acks=1, pause=0.4)
+    await produce(cluster, client, name, r, topic=FAST, partitions=1, acks=1, pause=0.4)
 
 
 async def _consume(
