@@ -216,11 +216,12 @@ Large groups:
   where:
     "groups/SyncGroup/far too much": ["*"]
 
-Offsets of groups with the consumer protocol:
+Expiry of offsets:
   group: otherwise
   text: >-
-    The time of `offsets.retention.minutes` starts when the last member leaves, as with the classic protocol. In
-    Kafka, it starts with the commit, so offsets of a quiet partition can expire while a consumer restarts.
+    An offset stays beyond `offsets.retention.minutes` for as long as the log has its position, up to
+    [a bound](limits.md#unused-groups) that also covers share groups. In Kafka, a group that pauses for a week skips or
+    repeats records.
   where: {}
 
 Share groups:

@@ -273,7 +273,9 @@ def test_a_broker_with_hidden_topics_is_neither_called_empty_nor_removed() -> No
             return code == 1 and "cannot see, such as secret" in output
 
         wait_until(lambda: as_operator("drain", "2")[0] == 0, "an empty broker to be drained", WAIT)
-        assert is_refused("drain", "3")
+        own.terminate(2)
+        own.restart(2)  # so that it takes replicas again
+        wait_until(lambda: is_refused("drain", "3"), "the drain to be refused", WAIT)
         own.terminate(3)
         wait_until(lambda: is_refused("remove", "3"), "the removal to be refused", WAIT)
         replacing = "replace", "3", "--voter", "4@127.0.0.1:1", "--dry-run"

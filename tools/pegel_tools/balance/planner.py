@@ -76,7 +76,7 @@ def plan(
         for giver in [b for b in p.replicas if b in gone and _can_shrink(brokers, p, gone)]:
             state.drop(number, giver)
             state.reasons[number] = [f"only {counted(len(state.staying), 'broker')} will be left"]
-    _check_room(state, gone, stuck)
+    _check_room(state, gone, stuck, [b.node_id for b in brokers if b.live and b.is_cordoned])
     _evacuate(state, gone, stuck)
     # An exchange may make others possible, so repeat until nothing changes.
     moved = -1
@@ -121,7 +121,9 @@ def _can_shrink(brokers: Sequence[BrokerLoad], p: PartitionLoad, leaving: set[in
     return bool(has_replica) and all(has_replica)
 
 
-def _check_room(state: Placement, leaving: set[int], stuck: Collection[TopicPartition]) -> None:
+def _check_room(
+    state: Placement, leaving: set[int], stuck: Collection[TopicPartition], cordoned: Sequence[int]
+) -> None:
     """Check that enough brokers remain for the replicas of every partition."""
     if not leaving:
         return
@@ -137,9 +139,11 @@ def _check_room(state: Placement, leaving: set[int], stuck: Collection[TopicPart
         topic, factor = max(cramped.items(), key=lambda item: (item[1], item[0]))
         who = ", ".join(map(str, sorted(leaving)))
         others = f" ({len(cramped)} such topics)" if len(cramped) > 1 else ""
+        idle = [broker for broker in cordoned if broker not in leaving]
+        remedy = f"restart the drained broker {idle[0]}" if idle else "start another broker"
         raise PlanError(
             f"broker {who} cannot be emptied: {topic!r} has {counted(factor, 'replica')}{others}, "
-            f"and only {counted(left, 'live broker')} would be left; start another broker "
+            f"and only {counted(left, 'live broker')} would be left; {remedy} "
             f"first, or give the topic fewer replicas (pegel topics alter {topic} --replication N)"
         )
 

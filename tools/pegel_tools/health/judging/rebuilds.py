@@ -124,7 +124,7 @@ def find_rebuilds(
 ) -> dict[int, Rebuild]:
     """By fenced broker. ``topics`` include the replicas that ``moves`` are adding.
 
-    The brokers in ``full`` have no memory for more replicas.
+    The brokers in ``full`` get no more replicas, because they are cordoned or lack the memory.
     """
     found = {
         b.node_id: Rebuild(b.node_id, countdowns.get(b.node_id))

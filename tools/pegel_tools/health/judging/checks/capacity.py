@@ -20,7 +20,7 @@ def _replica_counts(topics: Iterable[TopicDescription]) -> Counter[int]:
 def full_brokers(nodes: Sequence[NodeDescription], topics: Iterable[TopicDescription]) -> set[int]:
     """The brokers to which the controller gives no more replicas."""
     held = _replica_counts(topics)
-    return {node.node_id for node in nodes if 0 <= node.replicas_max <= held[node.node_id]}
+    return {n.node_id for n in nodes if n.is_cordoned or 0 <= n.replicas_max <= held[n.node_id]}
 
 
 def capacity_problems(
