@@ -21,15 +21,13 @@ from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.consumer.group.session import GroupSession
 from pegel.consumer.group.standalone import StandaloneGroup
 from pegel.consumer.lifecycle import Lifecycle
-from pegel.consumer.reading.batch_sizing import RUN_SECONDS, Runs
 from pegel.consumer.reading.deserialized import DeserializedBatch, Deserializers
 from pegel.consumer.reading.fetch_buffer import FetchBuffer
-from pegel.consumer.reading.loop_turns import LONGEST_TURN, LoopTurns
+from pegel.consumer.reading.loop_turns import RUN_SECONDS, LoopTurns, Runs
 from pegel.consumer.reading.progress import BY_HAND, Progress
 from pegel.consumer.subscription import Subscription
 from pegel.errors import PegelError
 from pegel.runtime.clock import Clock
-from pegel.runtime.processes.caller import calling_thread
 from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, K, TopicPartition, V
 
 # The default of ``auto.commit.interval.ms`` in Kafka's own consumer, in seconds.
@@ -63,7 +61,7 @@ class Poller(Generic[K, V]):
         self._fetcher, self._buffer, self._group = fetcher, buffer, group
         self._results, self._deserializers = results, deserializers
         self._batch_size = options.max_records if options.fill_batches else None
-        self._turns, self._runs, self._now = LoopTurns(clock), Runs(), clock.monotonic
+        self._turns, self._runs = LoopTurns(clock), Runs(clock)
         self._run_timer: asyncio.TimerHandle | None = None
         self._commit_timer: asyncio.TimerHandle | None = None  # while records are read singly
 
@@ -89,13 +87,11 @@ class Poller(Generic[K, V]):
     async def _next_run(
         self, reader: object, ends: float | None, size: int, *, fills: bool
     ) -> ConsumerBatch[K, V] | None:
-        self._runs.on_back(self._now())
+        self._runs.on_back()
         take = partial(FetchBuffer.next_run, size=size, runs=self._runs)
         run = await self._poll(reader, ends, take, size if fills else None)
         if run is not None:
-            self._runs.on_taken(now := self._now())
-            is_in_loop = calling_thread.get() is None  # such a reader has to let the event loop run
-            self._progress.expire_at(now + (LONGEST_TURN if is_in_loop else RUN_SECONDS), self._now)
+            self._progress.expire_at(self._runs.on_taken(), self._runs.now)
             if len(run) > size and self._group is not None:
                 # One of the records may take long, and those before it must be committed meanwhile.
                 if self._run_timer is not None:

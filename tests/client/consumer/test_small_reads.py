@@ -88,7 +88,7 @@ async def test_a_new_member_waits_for_one_slow_record_only(site):
 
 @pytest.mark.parametrize("size", [1, 3])
 def test_a_quick_thread_gets_most_reads_without_the_event_loop(size, monkeypatch):
-    monkeypatch.setattr("pegel.consumer.reading.batch_sizing.RUN_SECONDS", 600.0)
+    monkeypatch.setattr("pegel.consumer.reading.loop_turns.RUN_SECONDS", 600.0)
     monkeypatch.setattr("pegel.consumer.polling.RUN_SECONDS", 600.0)
     with served() as cluster, pegel.Client(cluster.bootstrap) as client:
         cluster.add_topic("t")

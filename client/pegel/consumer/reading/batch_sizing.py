@@ -18,8 +18,6 @@ _GROWTH = 4
 _BEFORE_TRIAL, _BETWEEN_TRIALS = 3, 20
 # A larger batch pays off if each of its records takes at most this share of the earlier time.
 _PAYS_OFF = 0.75
-# Seconds for which a reader may take small reads from a run, and the most records in a run.
-RUN_SECONDS, _LONGEST_RUN = 0.02, 1000
 
 
 class _Sample(NamedTuple):
@@ -76,31 +74,6 @@ class BatchSizer:
             return _GROWTH * small.seconds
         self._small, self._until_trial = None, _BETWEEN_TRIALS
         return _USUAL_SECONDS
-
-
-class Runs:
-    """Chooses how many small reads are prepared at once, for a reader that is quick with them.
-
-    Preparing a read takes as long as processing a hundred records. A slow reader gets no runs.
-    """
-
-    def __init__(self) -> None:
-        self._records = 1
-        self._ends: float | None = None
-
-    def on_taken(self, now: float) -> None:
-        """The reader gets a run, or a single read."""
-        self._ends = now + RUN_SECONDS
-
-    def on_back(self, now: float) -> None:
-        if self._ends is not None:
-            is_quick = now < self._ends + RUN_SECONDS
-            self._records = min(2 * self._records, _LONGEST_RUN) if is_quick else 1
-        self._ends = None
-
-    def length(self, size: int, waiting: int) -> int:
-        """Return a whole number of reads of ``size``, in records, if so many are ``waiting``."""
-        return max(1, min(self._records, waiting) // size) * size
 
 
 class Shares:

@@ -16,7 +16,8 @@ from typing import NamedTuple
 from pegel.config import ConsumerOptions
 from pegel.consumer.fetching.completed_fetch import JOINED_BYTES, CompletedFetch
 from pegel.consumer.fetching.fetcher import Fetcher
-from pegel.consumer.reading.batch_sizing import SHORTEST_RUN, BatchSizer, Runs, Shares
+from pegel.consumer.reading.batch_sizing import SHORTEST_RUN, BatchSizer, Shares
+from pegel.consumer.reading.loop_turns import Runs
 from pegel.consumer.subscription import PartitionState
 from pegel.errors import CorruptResponseError
 from pegel.metrics.clients import ConsumerStats
