@@ -171,7 +171,18 @@ def pegel() -> None:
 # Other errors of the system are bugs of the command, which should have expected them.
 _FOR_THE_USER = {errno.ENOSPC, errno.EDQUOT, errno.EROFS}
 # These commands spend most of their time on imports, in which the collector would find no garbage.
-_BRIEF = {"topics", "groups", "transactions", "users", "rights", "quotas", "explain", "down"}
+_BRIEF = {
+    "topics",
+    "groups",
+    "transactions",
+    "users",
+    "rights",
+    "quotas",
+    "explain",
+    "down",
+    "produce",
+    "consume",
+}
 _ALLOCATIONS_OF_A_START = 200_000
 
 

@@ -240,6 +240,8 @@ def consume(
     pegel consume '^orders-(eu|us)' --json
     """
     refuse_lists(topics)
+    if sys.stdout is None:
+        fail("standard output is closed; to discard the records, send them to /dev/null")
     from_beginning = from_beginning or start == "beginning"
     offset, from_end = start if isinstance(start, int) else None, start == "end"
     if sum([from_beginning, from_end, offset is not None, since is not None]) > 1:

@@ -64,7 +64,12 @@ def is_plain(text: bytes, separator: bytes | None) -> bool:
 
 
 def whole_rows(
-    chunks: Iterable[list[bytes]], *, separator: str | None, is_tsv: bool, first_line: int
+    chunks: Iterable[list[bytes]],
+    *,
+    separator: str | None,
+    is_tsv: bool,
+    first_line: int,
+    has_quotes: bool = True,
 ) -> Iterator[list[bytes]]:
     """Join the lines of each row of a .csv or .tsv file, and make its empty rows empty lines.
 
@@ -72,6 +77,7 @@ def whole_rows(
 
     Args:
         separator: None if it has to be found out.
+        has_quotes: False if it is known that no cell begins with a quote.
 
     Raises:
         WrongLineError: all lines before the wrong one have been yielded.
@@ -88,7 +94,7 @@ def whole_rows(
     reader = RowReader(separator, width, first_line=first_line, allows_json=True)
     before = 0
     for lines in chain([first], chunks):
-        if reader.is_within_row or _has_quoted_cell(lines, separator):
+        if reader.is_within_row or (has_quotes and _has_quoted_cell(lines, separator)):
             yield from map(_joined, reader.feed(_texts(lines), before))
         else:
             yield _with_empty_rows_emptied(lines)
@@ -166,7 +172,7 @@ def _is_one_row(lines: list[bytes]) -> bool:
     return any(len(cells_of(row, separator) or ()) > 1 for separator in SEPARATORS)
 
 
-def with_csv_keys(split: Split, separator: str, *, is_csv: bool) -> Split:
+def with_csv_keys(split: Split, separator: str, *, is_csv: bool, has_quotes: bool = True) -> Split:
     """For a key separator that CSV has too: skip empty rows, and mind quotes and other separators.
 
     In a file that is known to be CSV, a key or a value that is one cell loses its quotes. A value
@@ -179,7 +185,7 @@ def with_csv_keys(split: Split, separator: str, *, is_csv: bool) -> Split:
             lines = [line if line.lstrip(between) else b"" for line in lines]
         if not before:
             _check_separator(lines, separator)
-        if not _has_quoted_cell(lines, separator):
+        if not (has_quotes and _has_quoted_cell(lines, separator)):
             return split(lines, before)
         if not is_csv:
             _refuse_quotes(split, lines, before, separator)
@@ -216,13 +222,13 @@ def _key_and_value(row: bytes, separator: str) -> tuple[bytes, bytes] | None:
 
 
 def _refuse_quotes(split: Split, lines: list[bytes], before: int, separator: str) -> None:
-    def has_quotes(line: bytes) -> bool:
+    def is_quoted(line: bytes) -> bool:
         key, _, value = line.decode(_ANY_BYTES).partition(separator)
         if separator == TAB:  # `pegel consume --with-keys` prints such lines, with JSON strings
             return any('""' in field[1:-1] and unquoted(field) != field for field in (key, value))
         return key.startswith('"') or unquoted(value) != value
 
-    wrong = next((index for index, line in enumerate(lines) if has_quotes(line)), None)
+    wrong = next((index for index, line in enumerate(lines) if is_quoted(line)), None)
     if wrong is not None:
         split(lines[:wrong], before)  # an earlier line may be invalid too
         raise _csv_syntax(before + wrong + 1)

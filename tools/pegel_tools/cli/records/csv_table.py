@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
-from itertools import chain, repeat
+from contextlib import suppress
+from itertools import chain, starmap
 
+from msgspec import defstruct
 from msgspec.json import Encoder
 
 from pegel.producer.lines import WrongLineError
@@ -90,6 +92,14 @@ def _find_layout(
     return lines, chosen(fitting)
 
 
+def _object_maker(names: list[str]) -> Callable[..., object]:
+    """Return a function from cells to an object. A struct is made in a fifth of a dict's time."""
+    fields = {f"cell{column}": name for column, name in enumerate(names)}
+    with suppress(ValueError):  # A struct's names cannot have quotes or control characters.
+        return defstruct("Row", list(fields), rename=fields, gc=False)
+    return lambda *cells: dict(zip(names, cells, strict=True))
+
+
 class _Table:
     """Checks the header, and then each row against it. Raises WrongLineError."""
 
@@ -104,6 +114,7 @@ class _Table:
         self._unnamed = [column for column, name in enumerate(self._names) if not name]
         self._has_rows = False
         self._check_header(key_field)
+        self._object = _object_maker(self._names)
         if layout.titles:
             tell(f"the title is skipped; the header is line {self._header_line}")
         elif is_number(self._names[0]):
@@ -134,7 +145,7 @@ class _Table:
             and self._header not in rows
         ):
             self._has_rows = True
-            yield _encoder.encode_lines(map(dict, map(zip, repeat(names), rows))).splitlines()
+            yield _encoder.encode_lines(starmap(self._object, rows)).splitlines()
             return
         lines: list[bytes] = []
         try:
@@ -154,18 +165,19 @@ class _Table:
             self._tell("rows that repeat the header are skipped")
             return b""
         self._has_rows = True
+        if not self._unnamed:
+            return _encoder.encode(self._object(*cells))
         row = dict(zip(self._names, cells, strict=True))
-        if self._unnamed:
-            del row[""]
-            for column in self._unnamed:
-                if column and cells[column].strip():
-                    raise WrongLineError(
-                        number,
-                        f"has text in column {column + 1}, which has no name in the header (line "
-                        f"{self._header_line}): name the column, or remove a title above it",
-                    )
-            if not self._names[0] and cells[0]:  # pandas and R give their index no name
-                row = {"": cells[0], **row}
+        del row[""]
+        for column in self._unnamed:
+            if column and cells[column].strip():
+                raise WrongLineError(
+                    number,
+                    f"has text in column {column + 1}, which has no name in the header (line "
+                    f"{self._header_line}): name the column, or remove a title above it",
+                )
+        if not self._names[0] and cells[0]:  # pandas and R give their index no name
+            row = {"": cells[0], **row}
         return _encoder.encode(row)
 
     def _other_width(self, width: int) -> str:

@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from pegel.client import AsyncClient
     from pegel.producer.lines import Split
     from pegel.types import OffsetRange
+    from pegel_tools.cli.records.input_formats import InputFormats
     from pegel_tools.rates import Rate
 
 # A delivery fails when there is no progress (``--timeout``), not because many records are queued.
@@ -53,8 +54,6 @@ _QUICKLY_CHECKED = 1 << 20
 _SHOW_AFTER, _SHOW_EVERY = 1.0, 0.5
 
 T = TypeVar("T")
-# Takes the name of an input, its first line to write, and a function that prints a note once.
-FormatOf = Callable[[str, int, Callable[[str], None]], tuple[Reading, "Split"]]
 
 
 class ImportRun:
@@ -108,6 +107,7 @@ class ImportRun:
             has_partition=partition is not None,
             misplaced=None if partitioner else MisplacedKeys(client, topic, self._tell_once),
         )
+        self._plain: set[str] = set()
         self._checked: str | None = None  # the input that is being checked
         self._uncommitted: list[OffsetRange] = []
         self._job: Import | None = None
@@ -117,12 +117,12 @@ class ImportRun:
         self._shown = 0.0
         self._size = self.records = 0
 
-    async def write(self, names: Sequence[str], format_of: FormatOf, first_line: int) -> str:
+    async def write(self, names: Sequence[str], formats: InputFormats, first_line: int) -> str:
         """Write the inputs, and close the producer. Return what went wrong, or ""."""
         problem, is_damaged = "", False
         try:
-            await self._check_files(names, format_of, first_line)
-            await self._write(names, format_of, first_line)
+            await self._check_files(names, formats, first_line)
+            await self._write(names, formats, first_line)
         except PegelError as error:
             is_damaged = isinstance(error, DamagedFileError)
             if isinstance(error, TransactionAbortedError):
@@ -151,7 +151,7 @@ class ImportRun:
         return f"{name}: " * is_named + "; ".join(filter(None, [problem, *outcome]))
 
     async def _check_files(
-        self, names: Sequence[str], format_of: FormatOf, first_line: int
+        self, names: Sequence[str], formats: InputFormats, first_line: int
     ) -> None:
         """Raise PegelError if a regular file among the inputs has a wrong line."""
         files = [
@@ -161,16 +161,18 @@ class ImportRun:
             await self._partition_count()
         for index, name in files:
             self._checked = name
-            reading, split = format_of(name, 1 if index else first_line, self._tell_once)
+            reading, split = formats.of(name, 1 if index else first_line, self._tell_once)
             try:
-                await self._check_file(name, reading, split)
+                if await self._check_file(name, reading, split):
+                    self._plain.add(name)
             except PegelError:
                 if is_packed(name) and not reading.is_whole:  # Damage may have spoilt the line.
                     await self._check_file(name, Reading(BYTES, first_line=sys.maxsize), split)
                 raise
         self._checked = None
 
-    async def _check_file(self, name: str, reading: Reading, split: Split) -> None:
+    async def _check_file(self, name: str, reading: Reading, split: Split) -> bool:
+        """Return whether the file is plain, so that nothing in it needs another look."""
         is_plain = None
         if reading.is_plain is not None and os.stat(_source(name)).st_size > _QUICKLY_CHECKED:
             is_plain = partial(_fits_and, reading.is_plain, await self._checks.largest_record())
@@ -185,18 +187,20 @@ class ImportRun:
                     raise wrong
             if self._is_progress_due():
                 show_progress(f"checking {visible(name)}: {lines.count:,} lines")
+        return lines.is_plain
 
     async def _partition_count(self) -> int:
         with arguments_checked():
             looking = self._finder._look_up(self._topic)
             return await self._within_timeout(looking, f"no broker has described {self._topic}")
 
-    async def _write(self, names: Sequence[str], format_of: FormatOf, first_line: int) -> None:
+    async def _write(self, names: Sequence[str], formats: InputFormats, first_line: int) -> None:
         self._has_begun = True
         if self._transactional_id is not None:
             await self._within_timeout(self._begin(), "the transaction has not begun")
         for name in names:
-            reading, split = format_of(name, 1 if self._finished else first_line, self._tell_once)
+            is_plain, start = name in self._plain, 1 if self._finished else first_line
+            reading, split = formats.of(name, start, self._tell_once, is_plain=is_plain)
             lines = InputLines(_source(name), reading, self._checks.longest_line)
             self._job = job = Import(
                 self._producer,
@@ -207,7 +211,7 @@ class ImportRun:
                 on_written=self._on_acknowledged,
                 has_acks=self._has_acks,
                 portions=self._portions,
-                checks=self._checks,
+                checks=None if is_plain else self._checks,
             )
             await carry_out(job, lines, self._timeout, self._tell)
             if not self.records:  # Without this, an empty input would hide a mistyped topic.

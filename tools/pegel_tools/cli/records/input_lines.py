@@ -95,7 +95,7 @@ class InputLines:
         is_plain: Callable[[bytes], bool] | None = None,
     ) -> None:
         assert peeks or is_plain is None
-        self._is_plain = is_plain
+        self._has_plain_lines = is_plain
         self._source, self._reading, self._peeks = source, reading, peeks
         self._longest_line = longest_line
         self._is_text = reading.encoding != BYTES and not reading.is_whole
@@ -104,6 +104,7 @@ class InputLines:
         self._room = threading.Semaphore(_CHUNKS_AHEAD)
         self._stopped = asyncio.Event()
         self._lines_read = 0
+        self.is_plain = False  # known once ``next`` has returned
         self.count = 0  # lines returned by ``next``
         threading.Thread(target=self._read, name="stdin", daemon=True).start()
 
@@ -215,7 +216,10 @@ class InputLines:
     def _lines(self) -> Iterable[list[bytes]]:
         lines = self._reading.convert(map(self._split, self._blocks()))
         with suppress(PegelError):  # The lines will tell where that is.
-            if self._is_plain is not None and all(map(self._is_plain, self._blocks())):
+            if self._has_plain_lines is not None and all(
+                map(self._has_plain_lines, self._blocks())
+            ):
+                self.is_plain = True
                 return islice(lines, 1)
         return lines
 

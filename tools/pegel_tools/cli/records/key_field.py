@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import suppress
-from operator import itemgetter
+from operator import attrgetter
+from typing import Any
 
-from msgspec import MsgspecError, Raw
+from msgspec import MsgspecError, Raw, defstruct
 from msgspec.json import Decoder
 
 from pegel.producer.lines import ONE_PER_LINE, Columns, Headers, WrongLineError
 
 _NAMES_MAX = 20
 _fields = Decoder(dict[str, Raw]).decode
-_text, _texts = Decoder(str).decode, Decoder(list[str]).decode
+_text = Decoder(str).decode
 _UNREADABLE = (MsgspecError, ValueError, RecursionError)
 
 
@@ -30,6 +31,10 @@ class KeyedJson:
 
     def __init__(self, field: str, headers: Headers) -> None:
         self._field, self._headers = field, headers
+        self._usual: Decoder[Any] | None = None
+        with suppress(ValueError):  # A struct's names cannot have quotes or control characters.
+            keyed = defstruct("Keyed", [("key", str | int)], rename={"key": field}, gc=False)
+            self._usual = Decoder(keyed)
 
     def __call__(self, lines: list[bytes], before: int) -> Columns:
         values: list[bytes | None] = [*filter(bytes.strip, lines)]
@@ -39,12 +44,12 @@ class KeyedJson:
         return Columns(values, keys, [self._headers] * len(values) if self._headers else None)
 
     def _usual_keys(self, lines: list[bytes]) -> list[bytes | None]:
-        """Return all keys if they are strings with text, and else none."""
-        with suppress(KeyError, *_UNREADABLE):
-            typed = map(itemgetter(self._field), map(_fields, filter(None, lines)))
-            texts = _texts(b"[%b]" % b",".join(typed))
-            if all(texts):
-                return list(map(str.encode, texts))
+        """Return all keys if they are strings with text or integers but 0, and else none."""
+        if self._usual is not None:
+            with suppress(*_UNREADABLE):
+                keys = list(map(attrgetter("key"), map(self._usual.decode, filter(None, lines))))
+                if all(keys):
+                    return list(map(str.encode, map(str, keys)))
         return []
 
     def _key(self, line: bytes, number: int) -> bytes | None:

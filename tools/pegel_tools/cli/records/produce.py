@@ -6,25 +6,16 @@ import os
 import shlex
 import sys
 from collections.abc import Callable, Mapping
-from functools import cache, partial
+from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, cast
 
 import click
 
-from pegel.producer.lines import Columns, PlainLines, Split
+from pegel.producer.lines import Split
 from pegel.text.parsing.ack_modes import parse_acks
-from pegel_tools.cli.records.csv_input import (
-    is_csv_name,
-    is_plain,
-    is_tsv_name,
-    refusing_long_rows,
-    whole_rows,
-    with_csv_keys,
-    without_empty_rows,
-)
-from pegel_tools.cli.records.csv_rows import SEPARATORS
 from pegel_tools.cli.records.garbage import collect_less_often
-from pegel_tools.cli.records.input_lines import BYTES, STANDARD_INPUT, Reading
+from pegel_tools.cli.records.input_formats import InputFormats
+from pegel_tools.cli.records.input_lines import BYTES, STANDARD_INPUT
 from pegel_tools.cli.shared.options import (
     cluster_options,
     connect,
@@ -68,22 +59,6 @@ def _known_encoding(
             "Python knows"
         ) from None
     return name
-
-
-def _with_key(split: Split, key: bytes) -> Split:
-    def keyed(lines: list[bytes], before: int) -> Columns:
-        columns = split(lines, before)
-        return columns._replace(keys=[key] * len(columns.values))
-
-    return keyed
-
-
-def _with_tombstones(split: Split) -> Split:
-    def nulled(lines: list[bytes], before: int) -> Columns:
-        columns = split(lines, before)
-        return columns._replace(values=[value or None for value in columns.values])
-
-    return nulled
 
 
 def _separator(context: click.Context, _option: click.Parameter, long: str | None) -> str | None:
@@ -343,62 +318,20 @@ def produce(
             "tombstones without keys delete nothing: to delete a key, write the line `KEY:` "
             "with `--key-separator :`; null values without keys need --json-lines"
         )
-    may_be_csv = not (as_csv or json_lines or one_record or encoding == BYTES) and key_field is None
-    csv_separator = separator.decode() if separator and separator.decode() in SEPARATORS else None
-
-    @cache  # An add-on may register a schema.
-    def split_of(*, is_csv: bool) -> Split:
-        split: Split = PlainLines(separator, headers)
-        if json_lines:
-            from pegel_tools.cli.records.json_input import BulkJsonLines
-
-            split = BulkJsonLines(headers)
-        elif key_field is not None:
-            from pegel_tools.cli.records.key_field import KeyedJson
-
-            split = KeyedJson(key_field, headers)
-        elif may_be_csv and csv_separator is not None:
-            split = with_csv_keys(split, csv_separator, is_csv=is_csv)
-        if key is not None:
-            split = _with_key(split, os.fsencode(key))
-        if tombstones:
-            split = _with_tombstones(split)
-        if adapt is not None:
-            split = adapt(split)
-        return without_empty_rows(split) if is_csv else split
-
-    def format_of(name: str, first_line: int, tell: Callable[[str], None]) -> tuple[Reading, Split]:
-        reading = Reading(
-            encoding or (BYTES if one_record else None), one_record, as_csv, first_line=first_line
-        )
-        if as_csv:
-            from pegel_tools.cli.records.csv_table import table_lines
-
-            convert = partial(
-                table_lines,
-                is_tsv=is_tsv_name(name),
-                key_field=key_field,
-                first_line=first_line,
-                tell=tell if name == STANDARD_INPUT else lambda note: tell(f"{name}: {note}"),
-            )
-        elif may_be_csv and is_csv_name(name):
-            convert = partial(
-                whole_rows, separator=csv_separator, is_tsv=is_tsv_name(name), first_line=first_line
-            )
-        elif may_be_csv:
-            convert = partial(refusing_long_rows, first_line=first_line)
-        else:
-            return reading, split_of(is_csv=False)
-        # Without its separator, the quotes of a .csv file cannot be judged at a glance.
-        if may_be_csv and not (tombstones or adapt) and (csv_separator or not has_rows(name)):
-            reading = reading._replace(is_plain=partial(is_plain, separator=separator))
-        return reading._replace(convert=convert), split_of(is_csv=has_rows(name))
-
-    def has_rows(name: str) -> bool:
-        return as_csv or (may_be_csv and is_csv_name(name))
-
+    formats = InputFormats(
+        separator=separator,
+        headers=headers,
+        key=None if key is None else os.fsencode(key),
+        key_field=key_field,
+        encoding=encoding,
+        as_csv=as_csv,
+        json_lines=json_lines,
+        one_record=one_record,
+        tombstones=tombstones,
+        adapt=adapt,
+    )
     for name in files or (STANDARD_INPUT,):  # A schema's errors come before the connection.
-        split_of(is_csv=has_rows(name))
+        formats.prepare(name)
 
     async def work() -> None:
         from pegel_tools.cli.records.import_run import ImportRun
@@ -416,7 +349,7 @@ def produce(
                 timeout=timeout,
                 on_written=partial(_print_offsets, as_json=as_json) if print_offsets else None,
             )
-            problem = await imports.write(files or (STANDARD_INPUT,), format_of, from_line)
+            problem = await imports.write(files or (STANDARD_INPUT,), formats, from_line)
         if problem:
             fail(problem)
         if tombstones and key is not None and not imports.records:
