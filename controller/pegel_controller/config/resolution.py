@@ -12,7 +12,7 @@ from pegel_controller.config.group_keys import GROUP_CONFIGS, limits
 from pegel_controller.config.keys import ConfigKey, Effect, default_value, recover
 from pegel_controller.config.kinds import ConfigType, Value, write
 from pegel_controller.config.listener_keys import broker_key, own_name
-from pegel_controller.config.topic_keys import TOPIC_CONFIGS, syncs_each_write
+from pegel_controller.config.topic_keys import TOPIC_CONFIGS, is_refused_by_kafka, syncs_each_write
 from pegel_controller.metadata.group_configs import configs_of
 from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_TOPIC, MetadataImage
 from pegel_controller.metadata.replication_defaults import (
@@ -242,6 +242,10 @@ def describe_topic_config(
     if MIN_ISR in overrides and has_default_minimum(overrides):
         # Tools that manage topics would keep deleting a config that their user has not set.
         entries[MIN_ISR] = _as_default(entries[MIN_ISR], overrides[MIN_ISR])
+    for name, entry in entries.items():
+        # MirrorMaker 2 leaves read-only configs out. Otherwise Kafka would refuse the others too.
+        if is_refused_by_kafka(name, entry.value):
+            entries[name] = replace(entry, read_only=True)
     return entries
 
 

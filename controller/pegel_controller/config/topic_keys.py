@@ -159,6 +159,12 @@ TOPIC_CONFIGS = table([
 ])  # fmt: skip
 
 
+def is_refused_by_kafka(name: str, value: str | None) -> bool:
+    """Whether Apache Kafka lacks this config of a topic, or does not allow this value."""
+    is_too_small = name == "segment.bytes" and value is not None and int(value) < 1 << 20
+    return is_too_small or name in {FENCING_LOCK, "write.caching"}
+
+
 def syncs_each_write(write_caching: Value, flush_messages: Value) -> bool:
     """Whether a topic with these two configs has every committed record on its replicas' disks."""
     return not write_caching or flush_messages == 1

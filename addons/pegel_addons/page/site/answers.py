@@ -96,7 +96,8 @@ async def _settings(
                 "value": e.value,
                 "own": e.source in own,
                 "secret": e.sensitive,
-                "read_only": e.read_only,
+                # A topic's settings are called read-only only so that MirrorMaker skips them.
+                "read_only": e.read_only and kind is not ConfigResourceType.TOPIC,
                 "about": e.documentation or "",
             }
             for e in sorted(entries, key=lambda e: (e.source not in own, e.name))
