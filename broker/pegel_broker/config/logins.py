@@ -6,8 +6,9 @@ open, and so may one that a setting opens explicitly.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 
+from pegel.security.x509 import Certificate
 from pegel.text.parsing.addresses import is_loopback, write_address
 from pegel_broker.config.node_config import (
     CONTROLLER_PREFIX,
@@ -24,6 +25,8 @@ SECRET_FILE, SECRET_REQUIRED = "node.secret.file", "node.secret.required"
 _CLIENT_AUTH = "ssl.client.auth"
 _NODE_AUTH = own_name(CONTROLLER_PREFIX, _CLIENT_AUTH)
 _ISSUER = "sasl.oauthbearer.expected.issuer"
+_TRUST_STORE = "ssl.truststore.certificates", "ssl.truststore.location"
+_SHARED_AUTHORITY = "one CA signs for clients and nodes, so any client that reaches"
 
 
 def login_problems(config: NodeConfig) -> list[str]:
@@ -37,10 +40,56 @@ def login_problems(config: NodeConfig) -> list[str]:
 
 
 def authenticates_nodes(config: NodeConfig) -> bool:
-    """Whether nodes need a secret or a certificate to be admitted by a controller."""
-    if config.value_at_start(SECRET_FILE) and config.value_at_start(SECRET_REQUIRED):
-        return True
+    """Whether a controller admits only nodes with a secret or a certificate that clients lack."""
+    return _needs_secret(config) or (_needs_certificate(config) and not _shares_trust_store(config))
+
+
+def _needs_secret(config: NodeConfig) -> bool:
+    return bool(config.value_at_start(SECRET_FILE) and config.value_at_start(SECRET_REQUIRED))
+
+
+def _needs_certificate(config: NodeConfig) -> bool:
     return config.encrypts_controllers and config.value_at_start(_NODE_AUTH) == "required"
+
+
+def _listeners_for_certificates(config: NodeConfig) -> list[str]:
+    """The listeners at which clients present certificates; "" stands for the HTTP pages."""
+    names = [
+        each.name
+        for each in config.listeners
+        if each.encrypted and config.client_auth_at(each.name) != "none"
+    ]
+    return [*names, ""] if "certificate" in config.page_logins else names
+
+
+def _shares_trust_store(config: NodeConfig) -> bool:
+    def store(listener: str) -> list[str | None]:
+        settings = config.settings
+        return [settings.get(own_name(listener, key), settings.get(key)) for key in _TRUST_STORE]
+
+    return store(CONTROLLER_PREFIX) in map(store, _listeners_for_certificates(config))
+
+
+def shared_authority_problem(
+    config: NodeConfig, trusted: Callable[[str], Sequence[Certificate]]
+) -> str:
+    """Say why the certificates of clients would admit a node; "" if they would not.
+
+    ``trusted(listener)`` returns the CAs in a trust store. Different files may have the same ones.
+    A listener trusts the nodes' CA too, so one CA that controllers do not trust is enough.
+    """
+    address = exposed_controller(config)
+    is_decided = _needs_secret(config) or admits_any_node_on_request(config)
+    if address is None or is_decided or not (config.requires_login and _needs_certificate(config)):
+        return ""
+    of_nodes = trusted(CONTROLLER_PREFIX)
+    for listener in _listeners_for_certificates(config):
+        if all(
+            any(ca == other or ca.is_issued_by(other) for other in of_nodes)
+            for ca in trusted(listener)
+        ):
+            return _open_controller(_SHARED_AUTHORITY, address)
+    return ""
 
 
 def admits_any_node_on_request(config: NodeConfig) -> bool:
@@ -104,11 +153,17 @@ def _controller_problems(config: NodeConfig) -> Iterator[str]:
     address = exposed_controller(config)
     if address is None or authenticates_nodes(config) or admits_any_node_on_request(config):
         return
-    cause = (
-        "clients have to log in, but" if config.requires_login else "controllers have no SASL, so"
-    )
-    yield (
-        f"{cause} anybody who reaches the controller at {write_address(*address)} could join "
+    if _needs_certificate(config):
+        yield _open_controller(_SHARED_AUTHORITY, address)
+    elif config.requires_login:
+        yield _open_controller("clients have to log in, but anybody who reaches", address)
+    else:
+        yield _open_controller("controllers have no SASL, so anybody who reaches", address)
+
+
+def _open_controller(cause: str, address: tuple[str, int]) -> str:
+    return (
+        f"{cause} the controller at {write_address(*address)} could join "
         "as a node, and control the cluster. Write a secret to a file (openssl rand -hex 32), "
         "copy it to all nodes, and add this line on each:\n"
         f"  {SECRET_FILE}=FILE\n"

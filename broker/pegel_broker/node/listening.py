@@ -8,6 +8,7 @@ from contextlib import contextmanager
 
 from pegel.runtime.tls.certificates import PemError
 from pegel.text.parsing.addresses import write_address
+from pegel_broker.config.logins import shared_authority_problem
 from pegel_broker.config.node_config import CONTROLLER_PREFIX, NodeConfig
 from pegel_broker.node.errors import NodeError
 from pegel_broker.security.tls import NodeTls, describe
@@ -21,7 +22,11 @@ OPEN_TO_ALL = (
 
 
 def check_certificates(config: NodeConfig, tls: NodeTls) -> None:
-    """Log which certificates are used. Raises NodeError if a listener needs one that is broken."""
+    """Log which certificates are used.
+
+    Raises:
+        NodeError: a listener needs one that is broken, or those of clients would admit a node.
+    """
     levels: dict[str, int] = {}  # by message: listeners often share a certificate
     encrypted = {each.name: each.encrypted for each in config.listeners}
     encrypted |= {"": config.encrypts_pages, CONTROLLER_PREFIX: config.encrypts_controllers}
@@ -38,6 +43,8 @@ def check_certificates(config: NodeConfig, tls: NodeTls) -> None:
             levels[f"encrypting with {describe(own)}"] = logging.INFO
     for message, level in levels.items():
         _log.log(level, "%s", message)
+    if problem := shared_authority_problem(config, lambda listener: tls.at(listener).authorities):
+        raise NodeError(problem)
 
 
 def warn_unencrypted(address: Address) -> None:

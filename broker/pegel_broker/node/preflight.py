@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 from pegel.runtime import World
 from pegel.runtime.tls.certificates import PemError
+from pegel_broker.config.logins import shared_authority_problem
 from pegel_broker.config.node_config import CONTROLLER_PREFIX, NodeConfig, NodeConfigError
 from pegel_broker.monitoring.http.authenticator import listed_tokens
 from pegel_broker.network.authentication import USERS_FILE_KEY, read_users
@@ -41,6 +42,9 @@ def _certificate_problems(config: NodeConfig, world: World) -> Iterator[str]:
             _ = tls.at(listener).contexts
         except PemError as error:
             yield str(error)
+            return
+    if problem := shared_authority_problem(config, lambda listener: tls.at(listener).authorities):
+        yield problem
 
 
 def _read_first_users(config: NodeConfig, world: World) -> None:

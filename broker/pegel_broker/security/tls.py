@@ -31,7 +31,7 @@ from pegel.runtime.tls.handshakes import Cause, HandshakeError
 from pegel.security.keystores import read_store, remaining_trust
 from pegel.security.revocation import load_settled
 from pegel.security.tls import connecting_context
-from pegel.security.x509 import Certificate, first_to_expire, read_der
+from pegel.security.x509 import Certificate, first_to_expire, read_der, readable
 from pegel.text.parsing.addresses import write_address
 from pegel.text.plurals import counted
 from pegel_broker.config.node_config import CONTROLLER_PREFIX
@@ -136,6 +136,11 @@ class ListenerTls:
     def own(self) -> Certificate | None:
         """The certificate in use, once a connection has needed one."""
         return None if self._kept is None else self._kept[1].own
+
+    @property
+    def authorities(self) -> list[Certificate]:
+        """The CAs in the trust store. Raises PemError."""
+        return readable(_in_der(self._look().trusted or ""))
 
     def on_opened(self, connection: EncryptedTransport) -> None:
         self._connections[connection] = None

@@ -49,7 +49,7 @@ def first_to_expire(chain: Sequence[bytes], trusted: Iterable[bytes]) -> Certifi
     Both arguments are in DER, and ``chain`` begins with the server's own certificate. Other CAs do
     not count, as a trust store may well have expired ones. Raises ValueError.
     """
-    own, presented, known = read_der(chain[0]), _readable(chain[1:]), _readable(trusted)
+    own, presented, known = read_der(chain[0]), readable(chain[1:]), readable(trusted)
     # As in OpenSSL, a trusted root takes precedence over a cross-signed copy in the chain.
     candidates = [*(one for one in known if one.is_issued_by(one)), *presented, *known]
     path = [own]
@@ -60,7 +60,7 @@ def first_to_expire(chain: Sequence[bytes], trusted: Iterable[bytes]) -> Certifi
         path.append(issuer)
 
 
-def _readable(certificates: Iterable[bytes]) -> list[Certificate]:
+def readable(certificates: Iterable[bytes]) -> list[Certificate]:
     """Return those that can be parsed; a renewed certificate comes before the old one."""
     found = []
     for data in certificates:

@@ -1,12 +1,14 @@
 """Which settings are refused because they would let strangers in, and which stay possible."""
 
 import re
+from datetime import UTC, datetime
 
 import pytest
 
 from dev.support.manual import PAGES
+from pegel.security.x509 import Certificate
 from pegel.text.parsing.properties_file import parse
-from pegel_broker.config.logins import is_exposed_unnoticed
+from pegel_broker.config.logins import is_exposed_unnoticed, shared_authority_problem
 from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.node.configuration import checked_config
 
@@ -21,6 +23,8 @@ TWO = "listeners=PLAINTEXT://:9091,SASL_PLAINTEXT://:9092"
 OAUTH = "sasl.enabled.mechanisms=OAUTHBEARER sasl.oauthbearer.jwks.endpoint.url=file:///keys"
 ISSUER = "sasl.oauthbearer.expected.issuer"
 NODE_AUTH = "listener.name.controller.ssl.client.auth"
+MUTUAL = f"{TRUST} {ENCRYPTED} listeners=SSL://:9092 ssl.client.auth=required"
+NODES_TRUST = "listener.name.controller.ssl.truststore.location"
 
 
 def config_of(lines):
@@ -45,6 +49,18 @@ def config_of(lines):
         ),
         (
             f"{REMOTE} listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT",
+            "node.secret.file=FILE",
+        ),
+        (f"{MUTUAL} {REMOTE}", "node.secret.file=FILE"),
+        (f"{MUTUAL} {REMOTE}", "node.secret.required=false"),
+        (f"{MUTUAL} {REMOTE} node.id=2 process.roles=broker", "node.secret.file=FILE"),
+        (f"{MUTUAL} {REMOTE} {NODES_TRUST}=/ca.pem", "node.secret.file=FILE"),
+        (
+            f"{SASL} {REMOTE} {TRUST} {ENCRYPTED} listeners=SASL_SSL://:1 ssl.client.auth=required",
+            "node.secret.file=FILE",
+        ),
+        (
+            f"{SASL} {REMOTE} {TRUST} {ENCRYPTED} http.authentication=certificate",
             "node.secret.file=FILE",
         ),
         (TWO, "listener.name.plaintext.sasl.enabled.mechanisms="),
@@ -147,3 +163,18 @@ def test_the_settings_of_the_guides_are_accepted_on_a_network():
         assert config.page_logins
     assert not checked_config(node | both_doors).page_logins
     assert checked_config(node | both_doors | locked).page_logins
+
+
+@pytest.mark.parametrize(
+    ("of_clients", "is_refused"),
+    [("nodes", True), ("nodes below", True), ("below", True), ("nodes other", False)],
+)
+def test_different_trust_stores_are_judged_by_their_authorities(of_clients, is_refused):
+    def trusted(listener):
+        names = ["nodes"] if listener == "controller" else of_clients.split()
+        day = datetime(2000, 1, 1, tzinfo=UTC)
+        return [Certificate(n, "nodes" if n == "below" else n, (), day, day) for n in names]
+
+    lines = f"{MUTUAL} {REMOTE} {NODES_TRUST}=/nodes.pem"
+    assert ("node.secret.file" in shared_authority_problem(config_of(lines), trusted)) == is_refused
+    assert not shared_authority_problem(config_of(f"{lines} node.secret.file=/s"), trusted)
