@@ -316,8 +316,10 @@ class ClientListener:
             if session.is_broker:  # it has reconnected, and only waits for its last responses here
                 connection.retire()
             else:
-                # An earlier request may be the one that deleted the user, so it gets its response.
-                _log.info("closing %s: its user was deleted", connection.peer)
+                # An earlier request may be the one that changed the user, so it gets its response.
+                _log.info(
+                    "closing %s: its user was deleted, or has a new password", connection.peer
+                )
                 connection.retire(within=LAST_ANSWERS)
 
     def send_refused_away(self, age: float) -> None:

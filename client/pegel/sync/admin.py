@@ -925,7 +925,7 @@ class Admin:
         iterations: int = MIN_ITERATIONS,
         timeout: float | None = None,
     ) -> None:
-        """Add a user, or change a user's password; open connections stay open.
+        """Add a user, or change a user's password, which closes the user's connections.
 
         Brokers receive only what they need to check the password, not the password itself. With
         other ``iterations``, or fewer mechanisms, than the defaults, anybody can find out that this

@@ -434,7 +434,9 @@ async def test_clients_whose_credentials_became_invalid_are_disconnected() -> No
         admin = pegel.Scram512("alice", "a secret")
         async with pegel.AsyncClient(f"{host}:{port}", credentials=admin) as client:
             await client.admin.set_user("bob", "changed")
-            assert await is_served(bob)
+            assert await bob.is_closed()
+            bob = await node.connect()
+            assert (await log_in(bob, "PLAIN", "bob", "changed")).error_code == 0
             await client.admin.delete_user("bob")
             assert await bob.is_closed()
             assert await is_served(other)
@@ -479,10 +481,10 @@ def test_two_secrets_are_valid_until_the_old_one_expires() -> None:
         assert credentials is not None
         kept = users.broker(credentials.user)
         assert kept is not None
-        assert users.still_counts(credentials.user, kept.stored_key)
+        assert users.still_counts(credentials.mechanism, credentials.user, kept.stored_key)
     now = 5.0
     assert users.broker(credentials.user) is None
-    assert not users.still_counts(credentials.user, kept.stored_key)
+    assert not users.still_counts(credentials.mechanism, credentials.user, kept.stored_key)
 
 
 async def test_many_failures_are_logged_as_one_line(caplog: pytest.LogCaptureFixture) -> None:

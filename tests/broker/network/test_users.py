@@ -23,7 +23,7 @@ from pegel_broker.config.node_config import NodeConfigError
 from pegel_broker.network.authentication import MAX_FIRST_USERS, parse_first_users, read_users
 from pegel_controller.control.credentials import MAX_CHANGES
 from pegel_controller.rpc.credential_messages import AlterCredentialsRequest, CredentialChange
-from tests.broker.network.sasl_requests import MECHANISMS, SETTINGS, log_in
+from tests.broker.network.sasl_requests import MECHANISMS, SETTINGS, is_served, log_in
 
 
 async def test_a_deleted_user_is_disconnected_and_kept_out() -> None:
@@ -38,6 +38,25 @@ async def test_a_deleted_user_is_disconnected_and_kept_out() -> None:
             late = await node.connect()
             answer = await log_in(late, mechanism)
             assert answer.error_code == ErrorCode.SASL_AUTHENTICATION_FAILED
+
+
+@pytest.mark.parametrize("mechanism", MECHANISMS)
+async def test_a_new_password_closes_the_connections_of_that_user_alone(mechanism: str) -> None:
+    async def set_password(user: str) -> None:
+        changes = tuple(
+            CredentialChange(user, m, 4096, b"salt", bytes(size), bytes(size))
+            for m, size in ((1, 32), (2, 64))
+        )
+        await node.node.channel.call("alter_credentials", AlterCredentialsRequest(changes), 10.0)
+        await until(lambda: user in node.node.broker.image.credentials, "the broker has the user")
+
+    async with running_node(**SETTINGS) as node:
+        client = await node.connect()
+        await log_in(client, mechanism)
+        await set_password("somebody else")
+        assert await is_served(client)
+        await set_password("alice")
+        assert await client.is_closed()
 
 
 async def test_a_user_who_deletes_herself_gets_the_response_and_is_disconnected() -> None:

@@ -50,10 +50,10 @@ def test_the_first_user_can_break_nodes() -> None:
 
         with pegel.Client(cluster.bootstrap, credentials=own) as client:
             client.admin.set_user(own.user, "a new one")
-        (Path(cluster.data_dir) / "admin.password").write_text("a new one\n")
         wait_until(
             lambda: _counts(cluster.page, "admin:a new one"), "the page uses the new password"
         )
+        assert not _counts(cluster.page, f"{own.user}:{own.password}")
 
 
 def _counts(address: str, login: str) -> bool:

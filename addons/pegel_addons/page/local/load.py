@@ -140,8 +140,9 @@ class ProbeLoad:
     async def close(self) -> None:
         await self.stop()
         await end_tasks(self._sending)
-        if self._client is not None:
-            await self._client.close()
+        client, self._client = self._client, None
+        if client is not None:
+            await client.close()
 
     def _connected(self) -> AsyncClient:
         if self._client is None:

@@ -8,10 +8,11 @@ import logging
 import random
 import socket
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 
 from pegel.client import AsyncClient
 from pegel.config import ClientOptions
-from pegel.errors import ConnectionFailedError
+from pegel.errors import ConnectionFailedError, PegelError
 from pegel.metrics.access import Access
 from pegel.metrics.http import HttpServer, text_page
 from pegel.metrics.listener import ListenerCounters
@@ -22,7 +23,7 @@ from pegel.runtime.networks.network import Listener, RealNetwork, accept_at
 from pegel.text.parsing.ack_modes import parse_acks
 from pegel_addons.page.broker.routes import schemas_of
 from pegel_addons.page.local.load import PARTITION, TOPIC, ProbeLoad
-from pegel_addons.page.local.owner import OwnerLogin
+from pegel_addons.page.local.owner import OwnerLogin, is_accepted
 from pegel_addons.page.local.timeline import failure_timeline
 from pegel_addons.page.site.answers import Answer, answers
 from pegel_addons.page.site.arguments import ArgumentError, Arguments
@@ -183,12 +184,12 @@ async def _serve(
         encrypted=False,
     ).network
 
-    def open_client() -> AsyncClient:
+    def open_client(password: str = "") -> AsyncClient:
         """Raises PegelError."""
         return AsyncClient(
             bootstrap,
             network=to_brokers,
-            credentials=None if owner is None else owner.credentials(config),
+            credentials=None if owner is None else owner.credentials(config, password),
             options=ClientOptions(client_id="page", request_timeout=_REQUEST_TIMEOUT),
         )
 
@@ -204,6 +205,15 @@ async def _serve(
         {"workshop": True},
         {**answers(schemas_of(config, clock)), **workshop.answers()},
     )
+
+    async def close_clients() -> None:
+        await site.close()
+        with suppress(PegelError):  # Records of the load can no longer be sent.
+            await load.close()
+
+    async def ask_brokers(password: str) -> bool | None:
+        return await is_accepted(lambda: open_client(password))
+
     about = text_page("the live page of a cluster: open it in a browser\n")
     server = HttpServer(
         networks.of_pages(counters, encrypted=False).network,
@@ -211,18 +221,13 @@ async def _serve(
         {"/": lambda _request: about},
         {},
         counters,
-        None if owner is None else owner.authenticator(world),
+        None if owner is None else owner.authenticator(world, ask_brokers, close_clients),
         site=site,
     )
     await server.start("", 0)
-    # When the password changes, exit; the next browser starts a new process with new clients.
-    ends = [foreman.listen()] if owner is None else [foreman.listen(), owner.until_replaced()]
-    tasks = [asyncio.create_task(end) for end in ends]
     try:
-        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        await foreman.listen()
     finally:
-        for task in tasks:
-            task.cancel()
         await site.close()
         await server.close()
         await load.close()

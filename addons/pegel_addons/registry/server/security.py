@@ -25,8 +25,9 @@ from pegel_addons.registry.server.core.rights import Rights
 
 _log = logging.getLogger("pegel.registry")
 
-# Seconds for which a password that the cluster has accepted is not tried again.
-PASSWORD_SECONDS = 60.0
+# Seconds for which a password that the cluster has accepted is not tried again. A revoked one
+# works for this long.
+PASSWORD_SECONDS = 3.0
 _PASSWORDS_MAX = 1000
 _LOGINS_AT_A_TIME = 4
 _LOGIN_TIMEOUT = 5.0

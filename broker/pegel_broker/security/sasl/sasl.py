@@ -105,15 +105,12 @@ class Users:
                 return self._of_broker(secret)
         return None
 
-    def still_counts(self, user: str, proved: bytes) -> bool:
-        """Whether an authenticated client could still log in.
-
-        False if the user was deleted, or, for a broker, if the secret was replaced whose stored key
-        it ``proved``.
-        """
-        if not proved:
-            return user in self._image().credentials
-        return any(self._of_broker(secret).stored_key == proved for secret in self._secrets())
+    def still_counts(self, mechanism: str, user: str, proved: bytes) -> bool:
+        """Whether a client that has ``proved`` this stored key could still log in with it."""
+        if mechanism == BROKER_MECHANISM:
+            return any(self._of_broker(secret).stored_key == proved for secret in self._secrets())
+        kept = self.any_of(user) if mechanism == PLAIN else self.find(user, Mechanism.of(mechanism))
+        return kept.stored_key == proved
 
     def _secrets(self) -> list[bytes]:
         """The valid secrets, starting with the one that brokers use."""
@@ -182,6 +179,7 @@ class PlainConversation:
     def __init__(self, users: Users) -> None:
         self._users = users
         self.user: str | None = None
+        self.proved = b""  # the stored key that the password fits
 
     def step(self, token: bytes) -> PasswordCheck:
         """Raises AuthenticationFailedError."""
@@ -215,7 +213,7 @@ class PlainConversation:
                 check.user,
                 "unknown user or wrong password",
             )
-        self.user = check.user
+        self.user, self.proved = check.user, check.credential.stored_key
         return b""
 
 
@@ -229,7 +227,7 @@ class ScramConversation:
             Mechanism.SCRAM_SHA_256 if name == BROKER_MECHANISM else Mechanism.of(name)
         )
         self._server = ScramServer(self._mechanism, self._find, secrets.token_hex())
-        self.proved = b""  # for brokers: the stored key of the secret
+        self.proved = b""  # the stored key of the password or secret
 
     @property
     def user(self) -> str | None:
@@ -239,11 +237,11 @@ class ScramConversation:
         kept: ScramCredential | None
         if self._name == BROKER_MECHANISM:
             kept = self._users.broker(user)
-            self.proved = b"" if kept is None else kept.stored_key
         else:
             kept = self._users.find(user, self._mechanism)
         if kept is None:
             return None
+        self.proved = kept.stored_key
         return Verifier(kept.salt, kept.iterations, Keys(kept.stored_key, kept.server_key))
 
     def step(self, token: bytes) -> bytes:

@@ -2,7 +2,7 @@
 
 A session belongs to one connection: after the handshake and the authentication messages, it has a
 user. With ``connections.max.reauth.ms`` it expires, unless the client re-authenticates on the same
-connection (KIP-368). It also expires with the token that was used. Sessions of other brokers do not
+connection (KIP-368). It also ends with its token or password. Sessions of other brokers do not
 expire: a broker's access cannot be revoked this way, and replication would be interrupted for
 nothing.
 """
@@ -127,7 +127,7 @@ class SaslSession:
         self._busy = False
         self._lifetime = 0.0  # seconds; 0: unlimited
         self._ends = inf
-        self._proved = b""  # for brokers, see ``Users.still_counts``
+        self._proved = b""  # see ``Users.still_counts``
 
     @property
     def is_broker(self) -> bool:
@@ -135,10 +135,10 @@ class SaslSession:
 
     @property
     def outdated(self) -> bool:
-        """Whether its credentials have become invalid: user deleted, or secret replaced."""
+        """Whether its credentials have become invalid: the user, password or secret is gone."""
         if self.user is None or self._mechanism not in _BY_METADATA:
             return False
-        return not self._sasl_server.users.still_counts(self.user, self._proved)
+        return not self._sasl_server.users.still_counts(self._mechanism, self.user, self._proved)
 
     def check_allowed(self, api_key: int, now: float) -> None:
         """Raises CloseConnectionError unless this kind of request is allowed now."""
@@ -221,8 +221,9 @@ class SaslSession:
                     step = conversation.on_checked(step, fits)  # type: ignore[union-attr]
                 answer = step
             if conversation.user is not None:
+                if not isinstance(conversation, BearerConversation):
+                    self._accept_proof(conversation.user, conversation.proved)
                 self._logged_in(conversation.user, lifetime)
-                self._proved = getattr(conversation, "proved", b"")
         except AuthenticationFailedError as error:
             self._refused(error.user, self._mechanism, error.reason)
             await asyncio.sleep(self._sasl_server.failure_delay)
@@ -230,6 +231,13 @@ class SaslSession:
         finally:
             self._busy = False
         return answer
+
+    def _accept_proof(self, user: str, proved: bytes) -> None:
+        """Raises AuthenticationFailedError if the password was changed during the exchange."""
+        if not self._sasl_server.users.still_counts(self._mechanism, user, proved):
+            message = "Authentication failed: the password has just been changed"
+            raise AuthenticationFailedError(message, user, "a password that was revoked")
+        self._proved = proved
 
     def _logged_in(self, user: str, lifetime: float) -> None:
         """``lifetime``: seconds for which the credentials are valid."""

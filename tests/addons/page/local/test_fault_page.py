@@ -11,7 +11,9 @@ import signal
 import socket
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -140,7 +142,7 @@ async def test_a_page_whose_password_file_is_missing_rejects_everybody_with_the_
     with pytest.raises(PegelError, match=r"admin\.password must contain the password of admin: No"):
         owner.credentials(config)
 
-    authenticator = owner.authenticator(real_world())
+    authenticator = owner.authenticator(real_world(), AsyncMock(return_value=None), AsyncMock())
     with pytest.raises(AccessDeniedError, match="must contain the password") as refused:
         await authenticator.admit(shown)
     assert refused.value.status == 503
@@ -150,9 +152,39 @@ async def test_a_page_whose_password_file_is_missing_rejects_everybody_with_the_
         await authenticator.admit(RequestCredentials(b"", None, "127.0.0.1:1"))
     assert str(asked.value) == (
         "authentication is required: reload the page, and your browser asks for the name admin "
-        f"and the password in {file} (with curl: -u admin:PASSWORD)"
+        f"and its password, at first the one in {file} (with curl: -u admin:PASSWORD)"
     )
     assert owner.credentials(config) == Scram256("admin", "secret")
+
+
+async def test_the_brokers_decide_on_the_password_and_their_verdict_outlasts_them(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def ask_brokers(password: str) -> bool | None:
+        return None if valid is None else password == valid
+
+    async def admitted() -> list[str]:
+        found = []
+        for login in "admin:old", "admin:new", "other:new", "admin:wrong":
+            shown = RequestCredentials(b"Basic " + base64.b64encode(login.encode()), None, "h:1")
+            with suppress(AccessDeniedError):
+                await authenticator.admit(shown)
+                found.append(login)
+        return found
+
+    monkeypatch.setattr("pegel_addons.page.local.owner._VERDICT_SECONDS", 0)
+    (file := tmp_path / "admin.password").write_text("old\n")
+    on_changed = AsyncMock()
+    authenticator = OwnerLogin("admin", file).authenticator(real_world(), ask_brokers, on_changed)
+    for valid, expected in (
+        ("old", ["admin:old"]),
+        ("unknown", []),
+        (None, []),
+        ("new", ["admin:new"]),
+        (None, ["admin:new"]),
+    ):
+        assert await admitted() == expected, valid
+    on_changed.assert_awaited_once()
 
 
 _BUSY_PAGE = """

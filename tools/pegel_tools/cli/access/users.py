@@ -32,8 +32,8 @@ _HINTS = {
 def users() -> None:
     """Manage the users of clusters that require authentication (`pegel up --sasl`).
 
-    A new password applies to new connections; open ones stay open. Deleting a user closes its
-    connections. `pegel rights` controls what users may do.
+    Changing a user's password, or deleting the user, closes its connections at once.
+    `pegel rights` controls what users may do.
 
     \b
     pegel users list
