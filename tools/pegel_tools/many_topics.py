@@ -45,11 +45,13 @@ class Definition(NamedTuple):
 
 
 class Outcome(NamedTuple):
-    """What has become of one topic; ``replication`` is that of a new one, if the brokers tell."""
+    """What has become of one topic; the rest describes a new one, as far as the brokers tell."""
 
     name: str
     error: PegelError | None
     replication: int | None = None
+    partitions: int | None = None
+    settings: Mapping[str, str] = {}
 
 
 class _Result(Protocol):
@@ -254,9 +256,7 @@ class ManyTopics:
                 elif result is not None and _is_throttled(result) and 0 < pause < self._timeout:
                     throttled.append(name)
                 else:
-                    replication = getattr(result, "replication_factor", -1)
-                    error = _error(name, result, needs)
-                    yield Outcome(name, error, replication if replication > 0 else None)
+                    yield _outcome(name, result, needs)
             half = len(excess) // 2
             portions += filter(None, (excess[half:], excess[:half], throttled))
             if throttled:
@@ -285,6 +285,18 @@ def _exceeds_request(result: _Result) -> bool:
 
 def _is_throttled(result: _Result) -> bool:
     return result.error_code == ErrorCode.THROTTLING_QUOTA_EXCEEDED
+
+
+def _outcome(name: str, result: _Result | None, needs: str) -> Outcome:
+    error = _error(name, result, needs)
+    if not isinstance(result, creating.CreatableTopicResult):
+        return Outcome(name, error)
+    replication, partitions = (
+        number if number > 0 else None
+        for number in (result.replication_factor, result.num_partitions)
+    )
+    settings = {one.name: one.value for one in result.configs or () if one.value is not None}
+    return Outcome(name, error, replication, partitions, settings)
 
 
 def _error(name: str, result: _Result | None, needs: str) -> PegelError | None:

@@ -5,6 +5,7 @@ The file is self-contained: it has no scripts and no external resources.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from html import escape
 from importlib.resources import files
@@ -57,11 +58,16 @@ def page(report: Report) -> str:
 
 
 def _paragraph(text: str, css: str) -> str:
-    return f'<p class="{css}">{escape(text)}</p>'
+    return f'<p class="{css}">{_with_code(text)}</p>'
+
+
+def _with_code(text: str) -> str:
+    """Escape a text whose commands are in backticks, as for a terminal."""
+    return re.sub(r"`([^`]+)`", r"<code>\1</code>", escape(text))
 
 
 def _list(title: str, items: Sequence[str], anchor: str = "failures") -> str:
-    lines = "".join(f"<li>{escape(item)}</li>" for item in items)
+    lines = "".join(f"<li>{_with_code(item)}</li>" for item in items)
     return f'<h2 id="{anchor}">{title}</h2><ul>{lines}</ul>' if items else ""
 
 

@@ -49,7 +49,7 @@ async def records(
     decoding = None if known.is_internal else schemas
     wanted = SearchFilter(
         given.text("key", "").encode(),
-        given.text("text", "").encode().lower(),
+        given.text("text", "").encode(),
         given.text("field", ""),
         decodes=decoding is not None,
     )

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import json
 import re
+import unicodedata
 from bisect import bisect_left
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from functools import lru_cache
@@ -29,6 +30,9 @@ from pegel_addons.page.site.arguments import ArgumentError
 
 # Text that programs write into JSON as it is. Other characters may be escaped, in .NET also "+".
 _PLAIN = re.compile(r"[\w .,:;@-]*", re.ASCII)
+_ESCAPES = re.compile(r'(?:\\u[0-9a-fA-F]{4})+|\\["\\/]')
+_BRACKETS = re.compile(r"""\[(?:(\d+)|(['"])(.+?)\2)\]""")
+_WILDCARD = re.compile(r"\[[*?]|^\s*\$\.[.*]")
 _NUMBER = re.compile(r"-?\d+(\.\d+)?([eE][-+]?\d{1,3})?", re.ASCII)
 # Decompressed bytes to look through at once: this blocks the event loop of a broker, and a few
 # kilobytes may hold gigabytes.
@@ -52,7 +56,8 @@ class ScanResult(NamedTuple):
 class SearchFilter:
     """Records with this whole key, this text in key, value or headers, and this field.
 
-    ``text`` is in lower case. ``field`` is a path with dots and a value: ``customer.id=42``.
+    ``text`` is found in any letter case, and also where JSON has escaped it. ``field`` is a path
+    and a value: ``customer.id=42``, or ``$.items[0].id=42``. A name in the path may contain dots.
     Numbers are compared by their value, and the quotes of a string are optional. With ``decodes``,
     text and field may also be in what a schema registry makes of the bytes.
     """
@@ -66,6 +71,10 @@ class SearchFilter:
         if self.field and not self.field.partition("=")[1]:
             text = f"{self.field!r:.80}"
             raise ArgumentError(f"field must be PATH=VALUE, such as customer.id=42, not {text}")
+        if _WILDCARD.search(self.field.partition("=")[0]):
+            raise ArgumentError(
+                "the path of a field has only names and numbers, as in items.0.id=42"
+            )
 
     def __bool__(self) -> bool:
         return bool(self.key or self.text or self.field)
@@ -123,7 +132,7 @@ class SearchFilter:
             return False
         if self.decodes:
             return True
-        if self.text and self.text not in section.lower():
+        if self.text and _plain_part(self.text) not in section.lower():
             return False
         return not self.field or _pattern(self.field).search(section) is not None
 
@@ -133,7 +142,7 @@ class SearchFilter:
         parts = [record.key, record.value, *(value for _, value in record.headers), *told]
         if self.key and record.key != self.key:
             return False
-        if self.text and not any(self.text in part.lower() for part in parts if part):
+        if self.text and not any(_contains(part, self.text) for part in parts if part):
             return False
         return not self.field or any(map(self._has_field, (record.value, *told)))
 
@@ -145,14 +154,50 @@ class SearchFilter:
         except (ValueError, RecursionError):
             return False
         path, _, wanted = self.field.partition("=")
-        for name in path.strip().split("."):
-            if isinstance(found, list) and name.isdecimal() and int(name) < len(found):
-                found = found[int(name)]
-            elif isinstance(found, dict) and name in found:
-                found = found[name]
-            else:
-                return False
-        return _equals(found, wanted.strip())
+        return any(_equals(one, wanted.strip()) for one in _at(found, _names(path)))
+
+
+def _names(path: str) -> list[str]:
+    """Split a path at its dots, after translating JSONPath's ``$`` and brackets."""
+    dotted = _BRACKETS.sub(lambda found: f".{found[1] or found[3]}", path.strip())
+    return dotted.removeprefix("$.").removeprefix("." * path.lstrip().startswith("[")).split(".")
+
+
+def _at(value: object, names: Sequence[str]) -> Iterator[object]:
+    """Yield what is at this path. Several of its parts together may be one name."""
+    if not names:
+        yield value
+    elif isinstance(value, list) and names[0].isdecimal() and int(names[0]) < len(value):
+        yield from _at(value[int(names[0])], names[1:])
+    elif isinstance(value, dict):
+        for count in range(1, len(names) + 1):
+            if (name := ".".join(names[:count])) in value:
+                yield from _at(value[name], names[count:])
+
+
+def _folded(text: str) -> str:
+    """Remove the differences of letter case, and of the ways to write an accent."""
+    return (
+        unicodedata.normalize("NFC", text)
+        .lower()
+        .replace("\N{GREEK SMALL LETTER FINAL SIGMA}", "\N{GREEK SMALL LETTER SIGMA}")
+    )
+
+
+@lru_cache(maxsize=16)
+def _plain_part(text: bytes) -> bytes:
+    """Return the longest part of the text that is stored as it is, in lower case."""
+    parts: list[str] = _PLAIN.findall(_folded(text.decode()))
+    return max(parts, key=len).encode()
+
+
+def _contains(part: bytes, text: bytes) -> bool:
+    plain = _plain_part(text)
+    if len(plain) == len(text) or plain not in part.lower():
+        return plain in part.lower()
+    stored, wanted = part.decode(errors="replace"), _folded(text.decode())
+    unescaped = _ESCAPES.sub(lambda found: json.loads(f'"{found[0]}"'), stored)
+    return wanted in _folded(stored) or wanted in _folded(unescaped)
 
 
 class _Number(str):
@@ -190,7 +235,7 @@ def _within(header: BatchHeader, start: int, end: int) -> int:
 def _pattern(field: str) -> re.Pattern[bytes]:
     """Matches every JSON text that has the field, and few others."""
     path, _, wanted = field.partition("=")
-    name, wanted = path.strip().split(".")[-1], wanted.strip()
+    name, wanted = _names(path)[-1], wanted.strip()
     if name.isdecimal() or not _PLAIN.fullmatch(name):  # in a list, or maybe escaped
         return re.compile(rb"[\[{]")
     text = wanted.removeprefix('"').removesuffix('"')
@@ -199,4 +244,4 @@ def _pattern(field: str) -> re.Pattern[bytes]:
         digits = f"{Decimal(wanted).copy_abs():f}"
         shortest = digits.rstrip("0").rstrip(".") if "." in digits else digits
         value = rb"(?:%b|-?%b|-?[\d.]+[eE])" % (value, re.escape(shortest.encode()))
-    return re.compile(b'"%b"\\s*:\\s*"?%b' % (re.escape(name.encode()), value))
+    return re.compile(b'%b"\\s*:\\s*"?%b' % (re.escape(name.encode()), value))

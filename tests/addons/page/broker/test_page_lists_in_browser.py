@@ -136,7 +136,7 @@ async def test_forms_read_settings_as_they_are_typed_and_change_nothing_untouche
         await press(page, "Change a setting …")
         preview = page.get_by_role("region", name="Change a setting").locator("td")
         await preview.first.wait_for()
-        assert await preview.all_inner_texts() == ["flush.ms", "5", "default"]
+        assert await preview.all_inner_texts() == ["flush.ms", "5", f"{2**63 - 1} (default)"]
 
 
 async def test_a_change_of_the_language_translates_everything_and_keeps_what_was_typed():
@@ -156,7 +156,7 @@ async def test_a_change_of_the_language_translates_everything_and_keeps_what_was
         await page.get_by_text("已經有同名的主題").wait_for()
         await page.get_by_placeholder("主題", exact=True).fill("u")
         await press(page, "建立主題 …")
-        await page.get_by_role("row", name="副本 – 預設值").wait_for()
+        await page.get_by_role("row", name="副本 – 1（預設值）").wait_for()
         await go("picture?why=t-0")
         await page.get_by_text("broker 1 領導 t-0").wait_for()
         assert "leads" not in await page.locator(".why").inner_text()
@@ -189,3 +189,82 @@ async def test_a_lost_login_and_a_silent_server_are_explained():
         await page.get_by_text("Check that the cluster is running").wait_for()
         await page.route("**/api/updates*", lambda route: route.fulfill(status=401))
         await page.get_by_text("log in with the current password").wait_for()
+
+
+async def test_a_preview_names_the_default_and_its_confirmation_keeps_to_it():
+    async with cluster_and_page() as (client, page, go):
+        await client.create_topic("t", partitions=1, config={"retention.ms": -1})
+        await client.send_many("t", [b"old"] * 7, timestamps=[1_700_000_000_000] * 7)
+        await go("topics/t")
+        await page.locator("summary", has_text="Settings").click()
+        await page.get_by_role("combobox", name="setting").select_option("retention.ms")
+        await page.get_by_placeholder("empty: the default").fill("")
+        await press(page, "Change a setting …")
+        for text in "604800000 (default)", "up to 7 records":
+            await page.get_by_role("cell", name=text).wait_for()
+        await page.get_by_role("combobox", name="setting").select_option("min.insync.replicas")
+        await page.get_by_placeholder("empty: the default").fill("5")
+        await press(page, "Change a setting …")
+        await page.get_by_text("the topic has only 1 replica").wait_for()
+        await page.get_by_text("Delete its records or the topic").click()
+        await press(page, "Delete all records …")
+        await page.get_by_role("cell", name="counted as offsets").wait_for()
+        await client.send_many("t", [b"new"] * 2)
+        await press(page, "Delete all records")
+        assert await listed(page, 2) == ["0:8", "0:7"]
+
+
+@pytest.mark.parametrize(
+    ("label", "wanted"),
+    [
+        ("contains text", "Müller"),
+        ("contains text", "王小明"),
+        ("contains text", "ärger"),
+        ("JSON: customer.id=42", "a.b=1"),
+        ("JSON: customer.id=42", "$.customer.id=42"),
+    ],
+)
+async def test_a_search_finds_what_json_has_escaped_or_nested(label, wanted):
+    async with cluster_and_page() as (client, page, go):
+        await client.create_topic("t", partitions=1)
+        value = {"names": "Müller 王小明 Ärger", "a.b": 1, "customer": {"id": 42}}
+        await client.send_many("t", [json.dumps(value).encode(), b'{"names": "Muller"}'])
+        await go("topics/t")
+        await listed(page, 2)
+        await page.get_by_label(label).fill(wanted)
+        await press(page, "Show")
+        assert await listed(page, 1) == ["0:0"]
+
+
+async def test_the_forms_of_a_group_follow_what_is_left_of_it():
+    async with cluster_and_page() as (client, page, go):
+        for name in "pay", "ship":
+            await client.create_topic(name, partitions=1)
+        await client.admin.alter_group_offsets("g", {("pay", 0): 0, ("ship", 0): 0})
+        await go("groups/g")
+        await press(page, "Delete the offsets of a topic …")
+        await press(page, "Delete the offsets of a topic")
+        await page.get_by_role("link", name="pay").wait_for(state="detached")
+        await press(page, "Delete the offsets of a topic …")
+        await page.get_by_role("cell", name="ship-0").wait_for()
+        assert await page.locator(".change select").input_value() == "ship"
+        await client.admin.delete_group("g")
+        await page.get_by_text("there is no group").wait_for()
+        assert await page.locator("main table, main form").count() == 0
+        await go("cluster")
+        await page.get_by_text("These brokers have no authorizer").wait_for()
+
+
+async def test_names_keep_their_case_and_a_response_that_is_cut_off_is_no_status():
+    async with cluster_and_page() as (_, page, go):
+        await page.route("**/api/groups*", lambda route: route.fulfill(status=200, body='{"gr'))
+        await go("groups")
+        await page.get_by_text("does not respond").wait_for()
+        said = await page.evaluate(
+            """async () => {
+              const words = new URL("words.js", document.querySelector("script[type=module]").src);
+              const { sentence } = await import(words);
+              return ["solo has one", "all have one"].map((s) => sentence(s, new Set(["solo"])));
+            }"""
+        )
+        assert said == ["solo has one", "All have one"]

@@ -1,130 +1,170 @@
 """The live page makes exactly the change that it has shown, and only with ``execute``."""
 
+import time
+from contextlib import asynccontextmanager
 from types import SimpleNamespace
-from unittest.mock import ANY, AsyncMock, call
+from unittest.mock import AsyncMock
 
 import pytest
 
-from pegel import CommittedOffset, TopicPartition
-from pegel.admin.types import ConfigResourceType
+from dev.support.node import running_node
+from pegel import AsyncClient
 from pegel.errors import PegelError
 from pegel_addons.page.site import changes
 from pegel_addons.page.site.arguments import ArgumentError, Arguments
 
-TP = TopicPartition("t", 0)
-TOPIC, BROKER = ConfigResourceType.TOPIC, ConfigResourceType.BROKER
+DAY_MS = 86_400_000
 
 
-async def shown_and_done(change, given):
-    """Returns the values before and after of each line, and the calls that change something."""
-    admin = AsyncMock()
-    admin.describe_config.return_value = [SimpleNamespace(name="flush.ms", value="1")]
-    admin.describe_topic.return_value.partitions = [
-        SimpleNamespace(partition=number, leader=1, start_offset=start, end_offset=end)
-        for number, (start, end) in enumerate([(2, 9), (0, 1), (4, 4)])
-    ]
-    if given.get("offline"):
-        vars(admin.describe_topic.return_value.partitions[1]).update(
-            leader=-1, start_offset=None, end_offset=None
-        )
-    admin.topic_settings.return_value = {"t": given.get("policy", "delete")}
-    admin._offsets_if_any.return_value = dict.fromkeys(
-        [TP, TopicPartition("other", 0)], CommittedOffset(5)
-    )
-    admin._lag_if_any.return_value = [SimpleNamespace(committed=offset) for offset in (5, 5, None)]
-    result = await change(
-        SimpleNamespace(admin=admin), Arguments({"topic": "t", "group": "g"} | given)
-    )
-    assert result["executed"] == ("execute" in given)
-    done = []
-    for made in admin.method_calls:
-        assert made.kwargs.pop("timeout") == changes.TIMEOUT
-        if not made.kwargs.pop("validate_only", False) and not made[0].startswith(
-            ("describe", "_lag", "_offsets", "topic_settings")
-        ):
-            done.append(made)
-    return [(before, after) for _, before, after in result["lines"]], done
+@asynccontextmanager
+async def cluster():
+    """``t`` keeps three old and two new records, and ``g`` has offsets in it and in ``other``."""
+    async with (
+        running_node(log_retention_hours=48) as node,
+        AsyncClient("{}:{}".format(*node.node.addresses.client)) as client,
+    ):
+        now = int(time.time() * 1000)
+        for name, config in ("t", {"retention.ms": -1}), ("other", {}):
+            await client.create_topic(name, partitions=1, config=config)
+            times = [now - (3 if config else 1) * DAY_MS] * 3 + [now] * 2
+            await client.send_many(name, [b"x"] * 5, timestamps=times)
+        await client.admin.alter_group_offsets("g", {("t", 0): 5, ("other", 0): 1})
+        yield client
+
+
+async def state(client):
+    admin, found = client.admin, {}
+    for listed in await admin.list_topics():
+        topic = await admin.describe_topic(listed.name, offsets=True)
+        settings = [(e.name, e.value) for e in await admin.describe_config("topic", topic.name)]
+        found[topic.name] = [(p.start_offset, p.end_offset) for p in topic.partitions], settings
+    for (topic, _), committed in (await admin._offsets_if_any("g")).items():
+        found[f"g in {topic}"] = committed.offset
+    return found
+
+
+async def ask(client, change, given):
+    return await change(client, Arguments({"topic": "t", "group": "g", "broker": 1} | given))
 
 
 @pytest.mark.parametrize(
-    ("change", "given", "shown", "done"),
+    ("change", "given", "shown", "changed"),
     [
+        (changes.create_topic, {"topic": "new"}, ["1 (default)", "172800000 (default)"], {"new"}),
         (
             changes.create_topic,
-            {"partitions": 1, "settings": [["flush.ms", "2"]]},
-            [(None, "t"), (None, "1"), (None, "default"), (None, "2")],
-            call.create_topic("t", partitions=1, replication=-1, config={"flush.ms": "2"}),
-        ),
-        (
-            changes.create_topic,
-            {"replicas": 3, "settings": []},
-            [(None, "t"), (None, "default"), (None, "3")],
-            call.create_topic("t", partitions=-1, replication=3, config={}),
+            {"topic": "new", "settings": [["min.insync.replicas", "5"]]},
+            ["the topic has only 1 replica"],
+            {"new"},
         ),
         (
             changes.alter_topic,
-            {"name": "flush.ms", "value": "2"},
-            [("1", "2")],
-            call.alter_config(TOPIC, "t", {"flush.ms": "2"}),
+            {"name": "retention.ms", "value": None},
+            ["172800000 (default)", "up to 3 records"],
+            {"t"},
         ),
+        (changes.alter_topic, {"name": "retention.ms", "value": "9" * 10}, ["no records"], {"t"}),
+        (changes.alter_topic, {"name": "retention.bytes", "value": "0"}, ["up to 5 rec"], {"t"}),
+        (changes.alter_topic, {"name": "cleanup.policy", "value": "compact"}, ["among 5"], {"t"}),
+        (changes.alter_topic, {"name": "min.insync.replicas", "value": "5"}, ["only 1"], {"t"}),
         (
             changes.alter_broker,
-            {"broker": 0, "name": "flush.ms", "value": None},
-            [("1", "default")],
-            call.alter_config(BROKER, "0", {"flush.ms": None}),
+            {"name": "log.retention.ms", "value": "3600000"},
+            ["up to 3 records"],
+            {"other"},
         ),
-        (changes.grow_topic, {"partitions": 4}, [("3", "4"), ANY], call.grow_topic("t", 4)),
-        (
-            changes.empty_topic,
-            {},
-            [("8", "0")],
-            call.delete_records({TP: 9, ("t", 1): 1, ("t", 2): 4}),
-        ),
-        (changes.delete_topic, {}, [("t", None), ("8", None)], call.delete_topic("t")),
-        (
-            changes.delete_topic,
-            {"offline": True},
-            [("t", None), ("7", None), ("1", None)],
-            call.delete_topic("t"),
-        ),
-        (changes.delete_group, {}, [("g", None), ("2", None)], call.delete_group("g")),
-        (changes.forget_topic, {}, [("5", None)], call.delete_group_offsets("g", [TP])),
+        (changes.alter_broker, {"name": "log.retention.ms", "value": None}, ["172800000 ("], set()),
+        (changes.alter_broker, {"name": "message.max.bytes", "value": None}, ["1048588 ("], set()),
+        (changes.grow_topic, {"partitions": 4}, ["'1', '4'"], {"t"}),
+        (changes.empty_topic, {}, ["counted as offsets", "'5', '0'"], {"t"}),
+        (changes.delete_topic, {}, ["'5', None"], {"t", "g in t"}),
+        (changes.delete_group, {}, ["'2', None"], {"g in t", "g in other"}),
+        (changes.forget_topic, {}, ["'5', None"], {"g in t"}),
     ],
 )
-async def test_a_change_is_shown_first(change, given, shown, done):
-    assert await shown_and_done(change, given) == (shown, [])
-    assert await shown_and_done(change, given | {"execute": True}) == (shown, [done])
+async def test_a_change_is_shown_first(change, given, shown, changed):
+    async with cluster() as client:
+        before = await state(client)
+        preview = await ask(client, change, given)
+        assert [text for text in shown if text not in str(preview["lines"])] == []
+        assert (preview["executed"], await state(client)) == (False, before)
+        done = await ask(client, change, given | preview["promise"] | {"execute": True})
+        assert (done["executed"], done["lines"]) == (True, preview["lines"])
+        after = await state(client)
+        assert {key for key in before | after if before.get(key) != after.get(key)} == changed
+
+
+async def test_records_that_arrive_after_the_preview_are_kept():
+    async with cluster() as client:
+        preview = await ask(client, changes.empty_topic, {})
+        await client.send_many("t", [b"later"] * 4)
+        await ask(client, changes.empty_topic, preview["promise"] | {"execute": True})
+        assert (await state(client))["t"][0] == [(5, 9)]
+
+
+async def _create_again(client):
+    await client.admin.delete_topic("t")
+    await client.create_topic("t", partitions=1)
+    await client.send_many("t", [b"new"] * 5)
 
 
 @pytest.mark.parametrize(
-    ("change", "given"),
+    ("change", "given", "meanwhile"),
     [
-        (changes.create_topic, {"partitions": -2}),
-        (changes.create_topic, {"partitions": 100_001}),
-        (changes.create_topic, {"replicas": -2}),
-        (changes.create_topic, {"replicas": 1001}),
-        (changes.create_topic, {"settings": [["retention.ms", ""]]}),
-        (changes.alter_topic, {"name": "typo", "value": "2"}),
-        (changes.alter_broker, {"broker": -1, "name": "flush.ms", "value": "2"}),
-        (changes.alter_broker, {"broker": 2**31, "name": "flush.ms", "value": "2"}),
-        (changes.grow_topic, {"partitions": 3}),
-        (changes.grow_topic, {"partitions": 100_001}),
-        (changes.forget_topic, {"topic": "unread"}),
+        (changes.empty_topic, {}, _create_again),
+        (changes.delete_topic, {}, _create_again),
+        (changes.delete_topic, {}, lambda client: client.send("t", b"later")),
+        (changes.delete_group, {}, lambda c: c.admin.alter_group_offsets("g", {("t", 0): 2})),
+        (changes.forget_topic, {}, lambda c: c.admin.alter_group_offsets("g", {("t", 0): 2})),
+        (
+            changes.alter_topic,
+            {"name": "retention.ms", "value": None},
+            lambda client: client.admin.alter_config("broker", "", {"log.retention.ms": DAY_MS}),
+        ),
     ],
 )
-async def test_a_senseless_change_is_refused(change, given):
-    with pytest.raises(ArgumentError):
-        await shown_and_done(change, {"settings": []} | given)
+async def test_a_confirmation_that_would_do_something_else_is_refused(change, given, meanwhile):
+    async with cluster() as client:
+        preview = await ask(client, change, given)
+        await meanwhile(client)
+        before = await state(client)
+        with pytest.raises(ArgumentError, match="preview it again"):
+            await ask(client, change, given | preview["promise"] | {"execute": True})
+        assert await state(client) == before
 
 
-@pytest.mark.parametrize(
-    ("given", "why"),
-    [
-        ({"offline": True}, "t-1 has no leader"),
-        ({"offline": True, "execute": True}, "t-1 has no leader"),
-        ({"policy": "compact"}, "cleanup.policy=compact"),
-    ],
-)
-async def test_records_are_deleted_only_if_all_of_them_can_be(given, why):
-    with pytest.raises(PegelError, match=why):
-        await shown_and_done(changes.empty_topic, given)
+async def test_a_senseless_change_is_refused():
+    async with cluster() as client:
+        for change, given in [
+            (changes.create_topic, {"partitions": -2}),
+            (changes.create_topic, {"partitions": 100_001}),
+            (changes.create_topic, {"replicas": -2}),
+            (changes.create_topic, {"replicas": 1001}),
+            (changes.create_topic, {"settings": [["retention.ms", ""]]}),
+            (changes.alter_topic, {"name": "typo", "value": "2"}),
+            (changes.alter_broker, {"broker": -1, "name": "flush.ms", "value": "2"}),
+            (changes.alter_broker, {"broker": 2**31, "name": "flush.ms", "value": "2"}),
+            (changes.grow_topic, {"partitions": 1}),
+            (changes.grow_topic, {"partitions": 100_001}),
+            (changes.forget_topic, {"topic": "unread"}),
+        ]:
+            with pytest.raises(ArgumentError):
+                await ask(client, change, given)
+
+
+async def test_a_preview_offers_nothing_that_the_brokers_would_refuse():
+    async with cluster() as client:
+        await client.admin.alter_config("topic", "t", {"cleanup.policy": "compact"})
+        with pytest.raises(PegelError, match=r"cleanup\.policy=compact"):
+            await ask(client, changes.empty_topic, {})
+        with pytest.raises(PegelError, match="is an internal topic"):
+            await ask(client, changes.delete_topic, {"topic": "__consumer_offsets"})
+
+
+@pytest.mark.parametrize("given", [{}, {"execute": True}])
+async def test_records_are_deleted_only_if_all_partitions_have_a_leader(given):
+    client = AsyncMock()
+    offline = SimpleNamespace(partition=0, leader=-1, start_offset=None, end_offset=None)
+    client.admin.describe_topic.return_value.partitions = [offline]
+    with pytest.raises(PegelError, match="t-0 has no leader"):
+        await ask(client, changes.empty_topic, given)

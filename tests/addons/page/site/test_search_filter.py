@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+from types import SimpleNamespace
 
 import pytest
 
 from pegel.protocol.record_batch import Codec, encode_batch
 from pegel.types import ConsumerBatch
+from pegel_addons.page.site.arguments import ArgumentError
 from pegel_addons.page.site.search_filter import ScanResult, SearchFilter
 
 
@@ -103,3 +105,33 @@ def test_little_data_that_becomes_much_is_read_bit_by_bit() -> None:
         position, scanned, _ = wanted.sift(log, None, position, 5)
         steps.append(scanned)
     assert steps == [2, 2, 1]
+
+
+@pytest.mark.parametrize("ensure_ascii", [True, False])
+@pytest.mark.parametrize(
+    ("wanted", "is_found"),
+    [
+        ({"text": "MÜLLER".encode()}, True),
+        ({"text": "mu\u0308ller".encode()}, True),
+        ({"text": "小明 😀".encode()}, True),
+        ({"text": b'"quoted"'}, True),
+        ({"text": "Möller".encode()}, False),
+        ({"field": "a.b=1"}, True),
+        ({"field": "$['a.b']=1"}, True),
+        ({"field": "$.items[1].x.y=2"}, True),
+        ({"field": "items.0.x.y=2"}, False),
+        ({"field": "b=1"}, False),
+    ],
+)
+def test_a_search_finds_what_a_reader_sees(wanted, is_found, ensure_ascii) -> None:
+    document = {"name": 'Müller 王小明 😀 "quoted"', "a.b": 1, "items": [{}, {"x.y": 2}]}
+    value = json.dumps(document, ensure_ascii=ensure_ascii).encode()
+    search = SearchFilter(**wanted)
+    is_sifted = bool(search.sift(_batch(0, value), None, 0, 1).batches)
+    record = SimpleNamespace(key=None, value=value, headers=[])
+    assert (is_sifted and search.matches(record, [])) == is_found
+
+
+def test_a_wildcard_gets_a_hint() -> None:
+    with pytest.raises(ArgumentError, match="only names and numbers"):
+        SearchFilter(field="$.items[*].id=1")

@@ -113,3 +113,22 @@ async def test_missing_settings_delete_no_records_of_a_compacted_topic():
         refused = await run("topics apply - --execute", stdin=compacted, code=1)
         assert "min.compaction.lag.ms" in refused.err
         assert "retention.ms" not in refused.err  # These defaults keep no fewer records.
+
+
+@pytest.mark.process
+async def test_previews_name_the_effective_values_and_the_records_that_go() -> None:
+    async with node_and_commands() as (_, run):
+        await run("topics create t -p 1 -c retention.ms=-1")
+        await run("produce t", stdin=b"1\n2\n3\n")
+        file = (
+            b'[[topics]]\nname = "t"\n[topics.settings]\n"retention.ms" = -1\n"retention.bytes" = 0'
+        )
+        for command, stdin, texts in (
+            ("alter t --unset retention.ms --dry-run", b"", ["604800000 (default)", "no records"]),
+            ("alter t --set retention.bytes=0 --dry-run", b"", ["up to 3 records"]),
+            ("delete t --dry-run", b"", ["up to 3 records"]),
+            ("create new --dry-run", b"", ["1 replica", "retention.ms=604800000 (default)"]),
+            ("apply -", file, ["retention.bytes -1 (default) -> 0", "deletes up to 3 records"]),
+        ):
+            told = (await run(f"topics {command}", stdin=stdin)).out
+            assert all(text in told for text in texts), told

@@ -85,7 +85,7 @@ def command() -> MockedCommand:
 
 
 def test_the_deleted_records_are_counted(command: MockedCommand) -> None:
-    _, *rows, total = command.rows("t", "--all")
+    _, *rows, _note, total = command.rows("t", "--all")
     assert (rows, "12" in total.split()) == (["0 2 9 7", "1 0 5 5", "2 0 0 0"], True)
     assert command.rows("t", "--partition=0", "--before-offset=1", "--execute")[1] == "0 2 2 0"
     assert command.json("t", "--partition=0", "--before-offset=9", "--execute") == {

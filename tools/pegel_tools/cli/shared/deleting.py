@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from pegel_tools.cli.shared.near_names import with_near_name
@@ -49,6 +50,7 @@ async def report_deletions(
     as_json: bool,
     client: AsyncClient | None = None,
     execute: bool = True,
+    details: Mapping[str, str] = MappingProxyType({}),
     absent: tuple[type[Exception], ...] = (),
 ) -> None:
     """Report each deletion, and each error; exits with code 1 if there was one.
@@ -56,6 +58,7 @@ async def report_deletions(
     Args:
         client: looks for the near name, if the first error is about a missing topic or group.
         execute: False for a preview, in which the names were only checked.
+        details: what follows each name in the report.
         absent: errors that mean that there is nothing to delete, and are no failure.
     """
     from pegel.errors import AuthenticationError, BrokerError, NoControllerError
@@ -80,7 +83,7 @@ async def report_deletions(
             continue
         deleted.append(name)
         if not as_json:
-            echo(f"{'deleted' if execute else 'would delete'} {kind} {name}")
+            echo(f"{'deleted' if execute else 'would delete'} {kind} {name}{details.get(name, '')}")
     if as_json:
         preview = {"deleted": [], "executed": False, "would_delete": deleted}
         print_json({"deleted": deleted, "executed": True} if execute else preview)

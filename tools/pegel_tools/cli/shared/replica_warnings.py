@@ -81,11 +81,19 @@ async def warn_of_one_replica(client: AsyncClient, names: Sequence[str], timeout
 
 
 def warn_of_minimum(name: str, minimum: str, replicas: int) -> None:
-    if minimum.strip().isdecimal() and int(minimum) > replicas:
+    if remark := remark_on_minimum(minimum, replicas):
         echo(
-            f"pegel: min.insync.replicas is {int(minimum)}, but the topic has only "
-            f"{counted(replicas, 'replica')}: writes with acks=all need every replica in sync; "
-            f"to change the setting, run `pegel topics configs {name} --set "
+            f"pegel: {remark}; to change the setting, run `pegel topics configs {name} --set "
             "min.insync.replicas=N`",
             err=True,
         )
+
+
+def remark_on_minimum(minimum: str, replicas: int) -> str:
+    """Say what a minimum above the number of replicas means; "" for any other."""
+    if not minimum.strip().isdecimal() or int(minimum) <= replicas:
+        return ""
+    return (
+        f"min.insync.replicas is {int(minimum)}, but the topic has only "
+        f"{counted(replicas, 'replica')}: writes with acks=all need every replica in sync"
+    )

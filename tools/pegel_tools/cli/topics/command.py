@@ -64,6 +64,7 @@ if TYPE_CHECKING:
     from pegel import AsyncClient
     from pegel.admin.types import PartitionDescription, TopicDescription
     from pegel.types import TopicPartition
+    from pegel_tools.dry_run.topic_changes import Effect
 
 
 _HINTS = {
@@ -324,6 +325,7 @@ async def alter(
     pegel topics alter orders --partitions 12
     pegel topics alter orders --replication 3 --limit 20MB/s
     """
+    from pegel_tools.dry_run.topic_changes import TopicPreviews
 
     if any(map(is_pattern, names)):
         raise click.UsageError("give names, not a pattern; `pegel topics list PATTERN` shows them")
@@ -335,6 +337,7 @@ async def alter(
 
     async with connect(bootstrap, timeout) as client:
         replicate = partial(change_replication, client, concurrent=concurrent, limit=limit)
+        previews = TopicPreviews(client, timeout)
         if replication is None:
             await _change_together(client, names, changes, partitions, timeout, execute=execute)
         else:
@@ -354,12 +357,14 @@ async def alter(
                 await _make_changes(client, name, changes, partitions, timeout)
                 if replication == 1:
                     await warn_of_one_replica(client, [name], timeout)
-            if execute or replication is not None:
-                await check_minimum(client, name, changes, replication, timeout)
+            await check_minimum(client, name, changes, replication, timeout)
+            effect = await previews.effect(name, changes) if changes and not execute else None
+            if effect is not None:
+                done |= {"effective": effect.after, "would_delete": effect.loss._asdict()}
             if as_json:
                 print_json({**done, "settings": changes, "executed": execute})
             else:
-                _report_changes(name, changes, partitions, replication, execute=execute)
+                _report_changes(name, changes, effect, partitions, replication, execute=execute)
     if not execute and not as_json:
         echo("nothing was changed; leave out --dry-run to carry out this plan")
 
@@ -430,14 +435,21 @@ async def _make_changes(
 def _report_changes(
     name: str,
     changes: Mapping[str, str | None],
+    effect: Effect | None,
     partitions: int | None,
     replication: int | None,
     *,
     execute: bool,
 ) -> None:
+    from pegel_tools.dry_run.topic_changes import default_text
+
     if not execute:
-        for key, value in changes.items():
-            echo(f"would set {key} of {name} to {'its default' if value is None else value}")
+        if effect is not None:
+            for key, value in changes.items():
+                after = default_text(effect.after[key]) if value is None else value
+                before = effect.before.get(key) or "empty"
+                echo(f"would set {key} of {name} to {after}; it is {before} now")
+            echo(f"in {name}, that would delete {effect.loss}")
         if partitions is not None:
             echo(f"would grow {name} to {counted(partitions, 'partition')}")
     elif replication is not None:

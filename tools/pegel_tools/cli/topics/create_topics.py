@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import click
@@ -90,11 +90,11 @@ async def create(
                 errors.append(error)
                 continue
             is_new = outcome.error is None
-            _report_creation(outcome.name, is_new=is_new, execute=execute, as_json=as_json)
-            if is_new and execute:
+            _report_creation(outcome, settings, execute=execute, as_json=as_json)
+            if is_new:
                 created.append(outcome)
         if created and (replicas := replication or created[0].replication):
-            if replication is None and replicas == 1:
+            if replication is None and replicas == 1 and execute:
                 await warn_of_one_replica(client, [one.name for one in created], timeout)
             warn_of_minimum(created[0].name, settings.get(MINIMUM, ""), replicas)
     for error in errors:
@@ -111,13 +111,20 @@ def check_distinct(names: Sequence[str]) -> None:
             fail(f"{name} collides with {other}, as '.' and '_' count as the same")
 
 
-def _report_creation(name: str, *, is_new: bool, execute: bool, as_json: bool) -> None:
+def _report_creation(
+    outcome: Outcome, settings: Mapping[str, str], *, execute: bool, as_json: bool
+) -> None:
+    from pegel_tools.dry_run.topic_changes import new_topic_text
+
+    name, is_new = outcome.name, outcome.error is None
     if as_json:
         preview = {"created": False, "executed": False, "would_create": is_new}
         print_json(
             {"topic": name, **({"created": is_new, "executed": True} if execute else preview)}
         )
+    elif is_new and execute:
+        echo(f"created topic {name}")
     elif is_new:
-        echo(f"{'created' if execute else 'would create'} topic {name}")
+        echo(f"would create topic {name}: {new_topic_text(outcome, settings)}")
     else:
         echo(f"topic {name} already exists")

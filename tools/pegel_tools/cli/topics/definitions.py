@@ -19,6 +19,7 @@ from pegel_tools.cli.topics.create_topics import check_distinct
 
 if TYPE_CHECKING:
     from pegel_tools.cli.topics.definitions_plan import Change
+    from pegel_tools.dry_run.topic_changes import Loss
 
 _PROBLEMS_SHOWN = 20
 
@@ -91,6 +92,7 @@ async def apply(
     from pegel_tools.cli.topics.definitions_cluster import (
         find_problems,
         make_changes,
+        preview_changes,
         read_existing,
     )
     from pegel_tools.cli.topics.definitions_file import BYTES_MAX, read_definitions
@@ -124,8 +126,9 @@ async def apply(
         if problems := await find_problems(client, changes, timeout):
             _fail_with(problems, "nothing was changed")
         await replicate(dry_run=True)
+        previews = await preview_changes(client, changes, timeout)
         if not as_json:
-            _show_plan(changes, execute=execute)
+            _show_plan(changes, previews, execute=execute)
         if execute:
             # The replicas come first: a higher min.insync.replicas may need them.
             await replicate(dry_run=False)
@@ -138,7 +141,9 @@ async def apply(
     others = [t.name for t in topics if t.name not in wanted and not t.is_internal]
     unchanged = [name for name in wanted if name not in changes]
     if as_json:
-        listed = [_change_document(name, change) for name, change in changes.items()]
+        listed = [
+            _change_document(name, change, *previews[name]) for name, change in changes.items()
+        ]
         print_json(
             {"executed": execute, "changes": listed, "unchanged": unchanged, "not_in_file": others}
         )
@@ -154,17 +159,18 @@ def _fail_with(problems: Sequence[str], conclusion: str) -> NoReturn:
     fail(conclusion)
 
 
-def _show_plan(changes: Mapping[str, Change], *, execute: bool) -> None:
-    from pegel_tools.cli.topics.definitions_plan import describe_change, keeps_fewer_records
-
+def _show_plan(
+    changes: Mapping[str, Change], previews: Mapping[str, tuple[str, Loss]], *, execute: bool
+) -> None:
     for name, change in changes.items():
         if change.before is None:
             verb = "creating" if execute else "would create"
         else:
             verb = "altering" if execute else "would alter"
-        line = f"{verb} topic {name}: {describe_change(change)}"
-        if keeps_fewer_records(change):
-            line += highlight(" (the topic will keep fewer records)", "yellow")
+        text, loss = previews[name]
+        line = f"{verb} topic {name}: {text}"
+        if any(loss):
+            line += highlight(f" (this deletes {loss})", "yellow")
         echo(line)
 
 
@@ -179,11 +185,13 @@ def _show_summary(changes: int, unchanged: int, others: int, *, execute: bool) -
         echo("nothing was changed; add --execute to do it")
 
 
-def _change_document(name: str, change: Change) -> dict[str, object]:
+def _change_document(name: str, change: Change, text: str, loss: Loss) -> dict[str, object]:
     return {
         "topic": name,
         "action": "create" if change.before is None else "alter",
         "partitions": change.partitions,
         "replication": change.replication,
         "settings": dict(change.settings),
+        "effective": text,
+        "deletes": loss._asdict(),
     }

@@ -10,19 +10,18 @@ from pegel.client import AsyncClient
 from pegel.errors import AuthorizationError
 from pegel_tools.cli.shared.options import explain
 from pegel_tools.cli.topics.definitions_plan import (
-    COMPACTION_DELAYS,
     Change,
     Existing,
+    describe_change,
     refusals,
     reset_limits,
 )
 from pegel_tools.copying.settings import (
     FENCING_LOCK,
-    KEEPING,
     RESTORE_LOCK,
-    RETENTION_MS,
     TopicSettings,
 )
+from pegel_tools.dry_run.topic_changes import Loss, TopicPreviews, new_topic_text
 from pegel_tools.health.collecting.optional_apis import if_supported
 from pegel_tools.many_topics import Definition, ManyTopics, Outcome
 
@@ -65,7 +64,7 @@ async def find_problems(
     if problems:  # the values may not even be numbers
         return problems
     resets_limits = any(map(reset_limits, changes.values()))
-    defaults = await _default_limits(client, timeout) if resets_limits else {}
+    defaults = await TopicPreviews(client, timeout).defaults(1) if resets_limits else {}
     return [
         problem for name, change in changes.items() for problem in refusals(name, change, defaults)
     ]
@@ -81,20 +80,20 @@ def _without_shrinking(changes: Mapping[str, Change]) -> dict[str, Change]:
     }
 
 
-async def _default_limits(client: AsyncClient, timeout: float) -> dict[str, str]:
-    """Return the limits of a topic that has none itself; nothing, if this user may not know."""
-    try:
-        broker = (await client.admin.describe_cluster(timeout=timeout)).controller_id
-        configs = await client.admin.describe_config("broker", str(broker), timeout=timeout)
-    except AuthorizationError:
-        return {}
-    values = {one.name: one.value for one in configs if one.value is not None}
-    names = {key: f"log.{key}" for key in KEEPING}
-    names |= {key: f"log.cleaner.{key}" for key in COMPACTION_DELAYS}
-    found = {key: values[name] for key, name in names.items() if name in values}
-    for unit, milliseconds in ("minutes", 60_000), ("hours", 3_600_000):
-        if (coarser := values.get(f"log.retention.{unit}")) is not None:
-            found.setdefault(RETENTION_MS, str(int(coarser) * milliseconds))
+async def preview_changes(
+    client: AsyncClient, changes: Mapping[str, Change], timeout: float
+) -> dict[str, tuple[str, Loss]]:
+    """Return for each change its effective values in words, and the records that it deletes."""
+    previews, many, found = TopicPreviews(client, timeout), ManyTopics(client, timeout), {}
+    new = {name: change for name, change in changes.items() if change.before is None}
+    async for outcome in make_changes(many, new, validate_only=True):
+        found[outcome.name] = new_topic_text(outcome, new[outcome.name].settings), Loss()
+    for name, change in changes.items():
+        if (now := change.before) is not None:
+            before = now.settings.in_effect
+            replication = change.replication or now.replication
+            after, loss = await previews.change(name, before, change.settings, replication)
+            found[name] = describe_change(change, now, after), loss
     return found
 
 

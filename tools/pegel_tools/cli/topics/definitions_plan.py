@@ -8,17 +8,13 @@ from typing import NamedTuple
 
 from pegel.text.plurals import counted
 from pegel_tools.copying.settings import (
-    DELETE_RETENTION_MS,
     KEEPING,
     TopicSettings,
     changed,
     keeps_less,
-    tombstones_kept_ms,
 )
+from pegel_tools.dry_run.topic_changes import COMPACTION_DELAYS, compacts_sooner, default_text
 from pegel_tools.many_topics import Definition
-
-# Compaction keeps replaced records and tombstones for at least these times.
-COMPACTION_DELAYS = ("min.compaction.lag.ms", DELETE_RETENTION_MS)
 
 
 class Existing(NamedTuple):
@@ -75,14 +71,6 @@ def reset_limits(change: Change) -> list[str]:
     return [key for key in (*KEEPING, *COMPACTION_DELAYS) if change.settings.get(key, "") is None]
 
 
-def _keeps_less(after: Mapping[str, str], before: Mapping[str, str]) -> list[str]:
-    """Return the settings that make a topic delete records sooner."""
-    keys = keeps_less(after, before)
-    if tombstones_kept_ms(after) is not None:
-        keys += [k for k in COMPACTION_DELAYS if int(after.get(k, 0)) < int(before.get(k, 0))]
-    return keys
-
-
 def refusals(name: str, change: Change, defaults: Mapping[str, str]) -> Iterator[str]:
     """Say why the change would shrink the topic, or delete records without having been asked to.
 
@@ -107,7 +95,8 @@ def refusals(name: str, change: Change, defaults: Mapping[str, str]) -> Iterator
         now.settings.in_effect, {k: v for k, v in change.settings.items() if v is not None}
     )
     # Resets that are harmless one by one can delete records together.
-    harmful = _keeps_less(changed(asked, {key: defaults.get(key) for key in resets}), asked)
+    after = changed(asked, {key: defaults.get(key) for key in resets})
+    harmful = keeps_less(after, asked) + compacts_sooner(after, asked)
     for key in resets:
         if key in harmful or (key in KEEPING and key not in defaults):
             yield (
@@ -117,27 +106,15 @@ def refusals(name: str, change: Change, defaults: Mapping[str, str]) -> Iterator
             )
 
 
-def describe_change(change: Change) -> str:
-    """Describe a topic's change, as in ``partitions 3 -> 6, retention.ms default -> 60000``."""
-    now = change.before
-    if now is None:
-        numbers = (change.partitions, "partition"), (change.replication, "replica")
-        parts = [counted(number, what) for number, what in numbers if number]
-        parts += [f"{key}={value}" for key, value in change.settings.items()]
-        return ", ".join(parts) or "the brokers' defaults"
+def describe_change(change: Change, now: Existing, after: Mapping[str, str | None]) -> str:
+    """Describe a topic's change, as in ``partitions 3 -> 6, retention.ms -1 (default) -> 60000``.
+
+    ``after`` has the values that the changed settings will have.
+    """
     parts = [f"partitions {now.partitions} -> {change.partitions}"] if change.partitions else []
     if change.replication:
         parts.append(f"replicas {now.replication} -> {change.replication}")
     for key, value in change.settings.items():
-        before = now.settings.own.get(key, "default")
-        parts.append(f"{key} {before} -> {'default' if value is None else value}")
+        before = now.settings.own.get(key, default_text(now.settings.inherited.get(key, "")))
+        parts.append(f"{key} {before} -> {default_text(after[key]) if value is None else value}")
     return ", ".join(parts)
-
-
-def keeps_fewer_records(change: Change) -> bool:
-    """Whether the settings in the file make the topic delete records that it has kept so far."""
-    if change.before is None:
-        return False
-    before = change.before.settings.in_effect
-    after = changed(before, {k: v for k, v in change.settings.items() if v is not None})
-    return bool(_keeps_less(after, before))

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
-from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
 import click
 
 from pegel_tools.cli.shared.deleting import Deletion, each_by_itself, report_deletions
-from pegel_tools.cli.shared.options import cluster_options, connect, fail, json_option
+from pegel_tools.cli.shared.options import cluster_options, connect, json_option
 from pegel_tools.cli.shared.output import echo
 from pegel_tools.cli.shared.topic_patterns import expand_patterns
 from pegel_tools.cli.shared.vocabulary import (
@@ -48,8 +47,10 @@ async def delete(
     pegel topics delete '^test-' --execute
     """
     from pegel.errors import TopicNotFoundError
+    from pegel_tools.dry_run.topic_changes import check_deletions_enabled
     from pegel_tools.many_topics import ManyTopics
 
+    counts: dict[str, str] = {}
     if execute is None:
         execute = not any(map(is_pattern, names))
     async with connect(bootstrap, timeout) as client:
@@ -58,28 +59,20 @@ async def delete(
             outcomes = ManyTopics(client, timeout).delete(chosen)
             deletions: AsyncIterator[Deletion] = ((one.name, one.error) async for one in outcomes)
         else:
-            await _check_enabled(client.admin, timeout)
+            await check_deletions_enabled(client, timeout)
             await _warn_of_rights(client, chosen, timeout)
-            deletions = each_by_itself(chosen, partial(_check_topic, client.admin, timeout=timeout))
+            deletions = each_by_itself(
+                chosen, partial(_check_topic, client.admin, counts, timeout=timeout)
+            )
         await report_deletions(
             "topic",
             deletions,
             as_json=as_json,
             client=client,
             execute=execute,
+            details=counts,
             absent=(TopicNotFoundError,) if if_exists else (),
         )
-
-
-async def _check_enabled(admin: Admin, timeout: float) -> None:
-    """Brokers cannot try a deletion out, so a preview looks for their reasons to refuse one."""
-    from pegel.errors import PegelError
-
-    with suppress(PegelError):  # deleting does not need the right to describe brokers
-        broker = (await admin.describe_cluster(timeout=timeout)).controller_id
-        configs = await admin.describe_config("broker", str(broker), timeout=timeout)
-        if any((one.name, one.value) == ("delete.topic.enable", "false") for one in configs):
-            fail("topics cannot be deleted, because the cluster has delete.topic.enable=false")
 
 
 async def _warn_of_rights(client: AsyncClient, names: list[str], timeout: float) -> None:
@@ -93,9 +86,11 @@ async def _warn_of_rights(client: AsyncClient, names: list[str], timeout: float)
         echo(f"pegel: this will fail unless you have Delete on the cluster: {error}", err=True)
 
 
-async def _check_topic(admin: Admin, name: str, *, timeout: float) -> None:
-    from pegel.errors import PegelError
+async def _check_topic(admin: Admin, counts: dict[str, str], name: str, *, timeout: float) -> None:
+    """Note in ``counts`` how many records would be deleted with the topic."""
+    from pegel_tools.dry_run.topic_changes import Loss, check_deletable, offset_count
 
-    topic = await admin.describe_topic(name, timeout=timeout)
-    if topic.is_internal and all(p.leader >= 0 for p in topic.partitions):
-        raise PegelError(f"{name} is an internal topic, which can be deleted only if it is broken")
+    topic = await admin.describe_topic(name, offsets=True, timeout=timeout)
+    check_deletable(topic)
+    is_partial = any(p.leader < 0 for p in topic.partitions)
+    counts[name] = f" with {Loss(offset_count(topic.partitions), is_partial=is_partial)}"

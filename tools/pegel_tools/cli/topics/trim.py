@@ -126,6 +126,8 @@ async def _check_dated(
 
 
 def _show(name: str, rows: list[tuple[int, int, int]], *, execute: bool, as_json: bool) -> None:
+    from pegel_tools.dry_run.topic_changes import AS_OFFSETS
+
     if as_json:
         partitions = [
             {"partition": p, "start_offset": start, "new_start_offset": new, "records": new - start}
@@ -135,6 +137,7 @@ def _show(name: str, rows: list[tuple[int, int, int]], *, execute: bool, as_json
         return
     columns = ["partition", "start", "new start", "records"]
     print_table(columns, [[p, s, n, n - s] for p, s, n in rows], right=range(4))
+    echo(f"records are {AS_OFFSETS}")
     total = sum(new - start for _, start, new in rows)
     if execute:
         echo(f"deleted {counted(total, 'record')}")

@@ -10,12 +10,17 @@ function explained({ error, kinds = [] }) {
   return kind ? t(`error.${kind}`, { error }) : error;
 }
 
+function silence() {
+  throw Object.assign(new Error(t("request.silence")), { isSilence: true });
+}
+
 async function answer(sent) {
-  const response = await sent.catch(() => { throw Object.assign(new Error(t("request.silence")), { isSilence: true }); });
+  const response = await sent.catch(silence);
   if (response.status === 401) throw new Error(t("request.login"));
   const found = await response.json().catch(() => null);
-  if (!response.ok || !found) throw new Error(found?.error ? explained(found) : t("request.failed", response));
-  return found;
+  if (response.ok) return found ?? silence(); // The connection has ended within the body.
+  const isGone = found?.kinds?.some((kind) => kind.endsWith("NotFoundError"));
+  throw Object.assign(new Error(found?.error ? explained(found) : t("request.failed", response)), { isGone });
 }
 
 /** The address of something that is not JSON. */
@@ -23,7 +28,7 @@ export function link(what, about) {
   return new URL(`${what}?${new URLSearchParams(about)}`, API).href;
 }
 
-/** Raises Error with the server's words; with ``isSilence`` where it does not answer. */
+/** Raises Error with the server's words; with ``isSilence`` where it does not answer, and ``isGone`` where the subject does not exist. */
 export async function ask(what, about = {}, signal = undefined) {
   const wanted = Object.entries(about).filter(([, value]) => value !== undefined && value !== "");
   return answer(fetch(new URL(`${what}?${new URLSearchParams(wanted)}`, API), { signal }));

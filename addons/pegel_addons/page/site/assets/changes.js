@@ -5,7 +5,11 @@ import { Problem, Table } from "./parts.js";
 import { has, t } from "./words.js";
 
 // The server's previews are English; names of settings and topics stay as they are.
-const worded = (text) => (has(`line.${text}`) ? t(`line.${text}`) : text);
+function worded(text) {
+  if (has(`line.${text}`)) return t(`line.${text}`);
+  if (!has("line.default")) return text;
+  return text.replace(/^(.*) \(default\)$/, (_, value) => t("line.default", { value })).replace(/^up to (\S+) records?$/, (_, n) => t("line.at most", { n }));
+}
 const cells = ([name, before, after]) => [worded(name), before ?? "–", name === "topic" ? after ?? "–" : worded(after ?? "–")];
 
 /** ``about`` is what is changed; ``children`` are fields of the form. */
@@ -18,7 +22,7 @@ export function Change({ what, about, children, onDone, isUnchanged = false }) {
     setError("");
     setBusy(true);
     try {
-      const told = isUnchanged ? { lines: [] } : await order(what, { ...about, execute });
+      const told = isUnchanged ? { lines: [] } : await order(what, { ...about, ...(execute && plan.promise), execute });
       setPlan({ ...told, key });
       if (execute) onDone?.();
     } catch (failure) {
@@ -27,9 +31,9 @@ export function Change({ what, about, children, onDone, isUnchanged = false }) {
     }
     setBusy(false);
   };
-  const shown = plan?.key === key ? plan : null; // not of what was typed before
+  const shown = plan?.key === key || plan?.executed ? plan : null; // not of what was typed before
   return html`
-    <form class="tools change" onSubmit=${(event) => { event.preventDefault(); give(false); }}>
+    <form class="tools change" onInput=${() => setPlan(null)} onSubmit=${(event) => { event.preventDefault(); give(false); }}>
       ${children}<button class="button" disabled=${busy}>${t(`change.${what}`)} …</button>
     </form>
     <${Problem} text=${error} />

@@ -90,8 +90,8 @@ function Locks() {
 function Rights() {
   const [found, error] = useAnswer("rights", {});
   return html`<h2>${t("rights")}</h2>
-    ${error ? html`<p class="quiet">${error}</p>` : found && html`<${Table} label=${t("rights")} empty=${t("rights.none")}
-      head=${[t("column.rule")]} rows=${found.rules.map((rule) => [rule])} />`}`;
+    ${error ? html`<p class="quiet">${error}</p>` : found && html`<${Table} label=${t("rights")} empty=${t(found.rules ? "rights.none" : "rights.off")}
+      head=${[t("column.rule")]} rows=${(found.rules ?? []).map((rule) => [rule])} />`}`;
 }
 
 function Users() {

@@ -79,7 +79,8 @@ function Why({ p }) {
   }, [p.topic, p.number, p.epoch, p.isr.join()]);
   if (!told) return html`<div class="why"><p class="quiet">${t("why.asking")}</p></div>`;
   if (told.error) return html`<div class="why"><p class="bad">${told.error}</p></div>`;
-  const english = { why: `${sentence(told.why)}.`, next: [...told.outlook, ...told.rebuilds.flatMap((one) => one.lines)].map(sentence) };
+  const names = new Set([p.topic]);
+  const english = { why: `${sentence(told.why, names)}.`, next: [...told.outlook, ...told.rebuilds.flatMap((one) => one.lines)].map((line) => sentence(line, names)) };
   // Another language builds its sentences from the facts, and offers the server's details below them.
   const isTranslated = has("explain.why");
   const election = told.events.findLast((e) => e.kind === "partition changed" && e.leader !== e.old_leader);

@@ -90,7 +90,8 @@ function Failures({ partitions }) {
 
 // The group does not read the topic any more: its offsets there would count as a lag for ever.
 function Forget({ group, topics, onDone }) {
-  const [topic, setTopic] = useState(topics[0] ?? "");
+  const [chosen, setTopic] = useState("");
+  const topic = topics.includes(chosen) ? chosen : topics[0];
   if (!topics.length) return null;
   return html`<${Change} what="forget_topic" about=${{ group, topic }} onDone=${onDone}>
     <select aria-label=${t("column.topic")} value=${topic} onChange=${(event) => setTopic(event.target.value)}>
@@ -99,7 +100,8 @@ function Forget({ group, topics, onDone }) {
 }
 
 function Reset({ name, topics, hasMembers, onDone }) {
-  const [wish, setWish] = useState({ to: "earliest", topic: "", value: "" });
+  const [typed, setWish] = useState({ to: "earliest", topic: "", value: "" });
+  const wish = topics.includes(typed.topic) ? typed : { ...typed, topic: "" };
   const [plan, setPlan] = useState(null);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);

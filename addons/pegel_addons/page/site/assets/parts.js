@@ -19,7 +19,7 @@ export function useAnswer(what, about, seconds = 0) {
         const answer = await ask(what, about);
         if (current) setFound([answer, ""]);
       } catch (error) {
-        if (current) setFound(([last]) => [last, error.message]);
+        if (current) setFound(([last]) => [error.isGone ? null : last, error.message]);
         if (error.isSilence) pause ||= ASK_AGAIN_S;
       }
       if (current && pause) timer = setTimeout(again, pause * 1000);

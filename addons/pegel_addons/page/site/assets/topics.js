@@ -61,6 +61,7 @@ function All({ access }) {
     <${Table} label=${t("nav.topics")} right=${[2, 3, 4, 5, 6]} empty=${t(!cluster.id ? "connection.connecting" : text ? "nothing.found" : "topics.none")} rows=${rows}
       head=${["topic", "state", "records", "size", "rate", "partitions", "replicas"].map((key) => t(`column.${key}`))} />
     <${Cut} shown=${rows.length} all=${topics.length} />
+    ${rows.length > 0 && html`<p class="quiet">${t("topics.counted")}</p>`}
     ${access === "change" && html`<${CreateTopic} />`}`;
 }
 

@@ -1,5 +1,6 @@
 // Who can write what right now, and what is wrong: the worst first, with its cause and what to do.
 import { html } from "./view.js";
+import { useCluster } from "./live.js";
 import { Advice } from "./parts.js";
 import { clockTime, has, sentence, t } from "./words.js";
 
@@ -21,15 +22,16 @@ function Remedy({ label, text }) {
 
 /** The causes, then their effects, then the remedies: see ``incidents.py``. */
 function Incident({ incident: { health, causes, effects } }) {
+  const { topics } = useCluster();
   const isUnchecked = causes[0].kind === "unchecked";
   // Of a problem in a healthy cluster, such as a group that stands still, the sign is no good news.
   const weight = isUnchecked ? "unknown" : health === "healthy" ? "degraded" : health;
   const lines = (found) => found.length > 0 && html`<ul class="effects">${found.map((p) => html`
-    <li class=${p.health === "unavailable" ? "bad" : ""}>${sentence(said("problem", p))}</li>`)}</ul>`;
+    <li class=${p.health === "unavailable" ? "bad" : ""}>${sentence(said("problem", p), topics)}</li>`)}</ul>`;
   return html`
     <li><span class=${`sign ${LOOK[weight]}`} aria-hidden="true">${SIGNS[weight]}</span>
       <div>
-        ${causes.map((cause) => html`<p class=${effects.length || cause.outlook.length ? "cause" : ""}>${sentence(said("problem", cause))}</p>${lines(cause.outlook)}`)}
+        ${causes.map((cause) => html`<p class=${effects.length || cause.outlook.length ? "cause" : ""}>${sentence(said("problem", cause), topics)}</p>${lines(cause.outlook)}`)}
         ${causes.length > 1 && html`<p class="cause">${t("verdict.effects")}</p>`}
         ${lines(effects)}
         ${!isUnchecked && causes.map((cause) => html`
@@ -50,7 +52,7 @@ export function Verdict({ cluster }) {
   const shown = verdict.incidents.slice(0, LINES_AT_ONCE);
   const more = verdict.incidents.length - shown.length;
   return html`
-    <p class=${`headline ${LOOK[verdict.headline.health]}`}>${sentence(said("headline", verdict.headline))}</p>
+    <p class=${`headline ${LOOK[verdict.headline.health]}`}>${sentence(said("headline", verdict.headline), cluster.topics)}</p>
     <${Problems} incidents=${shown} />
     ${more > 0 && html`<a href="#/cluster">${t("verdict.more", { n: more })}</a>`}`;
 }

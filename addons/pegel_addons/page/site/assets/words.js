@@ -39,8 +39,8 @@ export function has(key) {
   return key in languages[language];
 }
 
-/** Capitalize a text, unless it begins with a name such as orders-0, whose letter case matters. */
-export const sentence = (text) => text.replace(/^[a-z](?=[a-z]*[,:]?( |$))/, (first) => first.toUpperCase());
+/** Capitalize a text, unless it begins with a name such as orders-0 or one of the ``topics``, whose letter case matters. */
+export const sentence = (text, topics) => text.replace(/^[a-z]+(?=[,:]?( |$))/, (word) => (topics.has(word) ? word : word[0].toUpperCase() + word.slice(1)));
 
 const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
