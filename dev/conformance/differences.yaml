@@ -224,6 +224,12 @@ Expiry of offsets:
     repeats records.
   where: {}
 
+A new password:
+  group: otherwise
+  text: >-
+    It [closes the user's connections](../operations/sasl.md#users-and-passwords). In Kafka, they stay open.
+  where: {}
+
 Share groups:
   group: otherwise
   text: >-

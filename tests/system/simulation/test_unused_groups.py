@@ -1,15 +1,25 @@
 """Groups without members keep their place up to a bound, and stop raising alerts."""
 
+from contextlib import contextmanager
+
 import pytest
 
-from dev.simulation.cluster.disaster_site import TOPIC
-from dev.simulation.cluster.site_clients import PLACE, commit, committed
+from dev.simulation.cluster.disaster_site import TOPIC, DisasterSite
+from dev.simulation.cluster.site_clients import PLACE, commit, committed, start_with
 from pegel_broker.coordinator.group.unused import unused_groups_max
 from pegel_broker.node import unused_groups
 from pegel_broker.node.broker_part import BrokerPart
-from tests.system.simulation.test_sleep import OFTEN, started
 
-MINUTE = OFTEN | {"offsets.retention.minutes": "1"}
+MINUTE = {"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "500"}
+
+
+@contextmanager
+def started(settings, nodes=1):
+    site = DisasterSite(seed=1, nodes=nodes)
+    start_with(site, settings)
+    yield site
+    assert not site.cluster.problems()
+    site.cluster.close()
 
 
 def names(site):
