@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import codecs
+import fcntl
 import gzip
 import os
 import stat
+import sys
 import threading
 import zlib
 from collections.abc import Callable, Coroutine, Iterable, Iterator
@@ -165,6 +167,7 @@ class InputLines:
                 return
             with open(source, "rb", buffering=0, closefd=isinstance(source, str)) as file:
                 if not self._peeks:
+                    _widen_pipe(file.fileno())
                     yield from iter(partial(os.read, file.fileno(), _CHUNK_BYTES), b"")
                     return
                 position = file.tell()
@@ -255,6 +258,13 @@ class InputLines:
             _refuse_other_lines(lines, has_ends=self._reading.keeps_ends)
         self._lines_read += len(lines)
         return lines
+
+
+def _widen_pipe(source: int) -> None:
+    """Each read becomes a batch for each partition, and a pipe usually holds only 64 KiB."""
+    if sys.platform == "linux":
+        with suppress(OSError):  # It is no pipe, or the user's pipes have enough memory.
+            fcntl.fcntl(source, fcntl.F_SETPIPE_SZ, 2 * _CHUNK_BYTES)
 
 
 def _refuse_binary(start: bytes) -> None:
