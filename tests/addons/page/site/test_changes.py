@@ -168,3 +168,13 @@ async def test_records_are_deleted_only_if_all_partitions_have_a_leader(given):
     client.admin.describe_topic.return_value.partitions = [offline]
     with pytest.raises(PegelError, match="t-0 has no leader"):
         await ask(client, changes.empty_topic, given)
+
+
+async def test_the_deletion_of_a_topic_names_the_partitions_that_it_cannot_count():
+    client = AsyncMock()
+    client.admin.describe_topic.return_value.partitions = [
+        SimpleNamespace(partition=0, leader=1, start_offset=2, end_offset=9),
+        SimpleNamespace(partition=1, leader=-1, start_offset=None, end_offset=None),
+    ]
+    lines = (await ask(client, changes.delete_topic, {}))["lines"]
+    assert [before for _, before, _ in lines[1:]] == ["7", "1"]
