@@ -321,18 +321,18 @@ def test_threads_tasks_and_jobs_share_a_synchronous_producer(caplog, seed):
     def serve():
         for run in range(1000):
             with suppress(pegel.PegelError):
-                with client.consumer("in", group="g", max_records=1) as consumer:
+                with client.consumer(partitions=[("in", 0)], group="g", max_records=1) as consumer:
                     ends = consumer.end_offsets()
                     while not consumer.reached(ends):
                         for record in consumer.next_batch(timeout=0.5) or ():
                             send_soon(f"{record.value.decode()}/{run}")
+                            time.sleep(0.02)
                     consumer.commit()
                 return
             with suppress(pegel.RecordTooLargeError):  # the next run does not fail for this one
                 producer.flush()
 
-    settings = {"group.initial.rebalance.delay.ms": "0"}
-    with LocalCluster(1, settings=settings) as cluster, pegel.Client(cluster.bootstrap) as client:
+    with LocalCluster(1) as cluster, pegel.Client(cluster.bootstrap) as client:
         for topic in "in", "jobs", "out":
             client.create_topic(topic, partitions=1, config=SMALL)
         client.send_many("in", [b"order %d" % n for n in range(COUNT)])
@@ -357,6 +357,7 @@ def test_threads_tasks_and_jobs_share_a_synchronous_producer(caplog, seed):
             finally:
                 stop.set()
             working.result()
+        assert client.admin.group_offsets("g")["in", 0].offset == COUNT
         with client.consumer("out", offset_reset="earliest") as consumer:
             count = sum(consumer.end_offsets().values())
             keys = [next(consumer).key.decode() for _ in range(count)]

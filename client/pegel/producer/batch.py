@@ -526,7 +526,11 @@ class Callbacks:
     def add(self, index: int, on_delivery: OnDelivery, context: Context) -> None:
         # With a copy for each record, the garbage collector would take as long as the callbacks.
         owner, latest = self._batch.owner, self._context
-        if latest is not None and owner is self._owner and self._is_same(context):
+        if (
+            latest is not None
+            and owner is self._owner
+            and (context is latest or self._is_same(context))
+        ):
             context = latest
         else:
             self._variables = list(context.items())
@@ -543,8 +547,6 @@ class Callbacks:
         return sum([1 << index for index, on_delivery in pairs if takes_errors(on_delivery)])
 
     def _is_same(self, context: Context) -> bool:
-        if context is self._context:
-            return True
         if len(context) != len(self._variables):
             return False
         for variable, content in self._variables:  # noqa: SIM110  # a generator takes longer

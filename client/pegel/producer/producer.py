@@ -341,6 +341,8 @@ class Producer(Generic[K_contra, V_contra]):
             owner=None,
         )
         try:
+            if ends is None:
+                return await delivery
             async with time_limit_at(ends):
                 return await delivery
         except TimeoutError:

@@ -85,8 +85,10 @@ class OpenChunks:
         on_delivery: Any,
         size: int,
     ) -> Any:
-        chunk = self.find(topic)
-        if chunk is None or size >= self.room:
+        chunk = self.chunks.get(topic)  # as ``find``, without the time for its call
+        if chunk is None or size >= self.room or self._now() >= chunk.ends:
+            return None
+        if chunk.owner is not (_sending_for() or this_thread.owner):
             return None
         if partition is not None and not 0 <= partition < (chunk.partition_count or 0):
             return None
