@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import random
 import uuid
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 from dev.support.disk_queue import LoopDiskQueues
@@ -14,8 +14,10 @@ from pegel.protocol.record_batch.decode import decode_batch
 from pegel.protocol.record_batch.encode import encode_batch
 from pegel.runtime import World
 from pegel.runtime.clock import RealClock
+from pegel.runtime.scheduling.callbacks import ignore
 from pegel_broker.log import LogConfig, LogManager, PartitionLog, ReadResult
 from pegel_broker.log.directory.log_directory import AWAITED_SYNC_QUEUES, BULK_SYNC_QUEUE
+from pegel_broker.log.state import LogListener
 
 TOPIC_ID = uuid.UUID("00112233-4455-6677-8899-aabbccddeeff")
 PATH = "/data"
@@ -66,6 +68,28 @@ class Harness:
         """Cuts the host's power: unsynced data is lost, or with ``seed`` a random part of it."""
         self.queues.drop()
         self.disk.crash(None if seed is None else random.Random(seed))
+
+
+class Listening(LogListener):
+    """A log's listener that calls these functions."""
+
+    def __init__(
+        self,
+        *,
+        stored: Callable[[], object] = ignore,
+        log_start: Callable[[], object] = ignore,
+        offline: Callable[[], object] = ignore,
+    ) -> None:
+        self._stored, self._log_start, self._offline = stored, log_start, offline
+
+    def on_stored(self) -> None:
+        self._stored()
+
+    def on_log_start(self) -> None:
+        self._log_start()
+
+    def on_offline(self, reason: str) -> None:
+        self._offline()
 
 
 async def reopen(disk: MemoryDisk, **more: bool) -> tuple[LogManager, PartitionLog]:

@@ -35,10 +35,10 @@ class LogCheck:
     async def run(self) -> bool:
         """Return whether the log is intact. The first damage is reported to the log."""
         log = self._log
-        state, end = log.state, log.state.written_offset
+        state, end = log.state, log.state.durability.written_offset
         while not state.deleted and state.offline is None:
             self.offset = max(self.offset, state.log_start_offset)
-            if self.offset >= min(end, state.written_offset):
+            if self.offset >= min(end, state.durability.written_offset):
                 return True
             segment, cuts = state.segments.all[state.segments.number_of(self.offset)], state.cuts
             check = SegmentCheck(state, log.checkpoints.directory, segment, log.roll)

@@ -9,10 +9,11 @@ import asyncio
 import errno
 import itertools
 from contextlib import suppress
+from functools import partial
 from random import Random
 
 from dev.campaigns.crash_points.tally import POINTS, Tally, require
-from dev.support.logs import NOW, TOPIC_ID, Harness, batch, config, drain, read_all
+from dev.support.logs import NOW, TOPIC_ID, Harness, Listening, batch, config, drain, read_all
 from pegel_broker.log import LogManager, PartitionLog
 from pegel_broker.log.errors import LogError
 
@@ -69,7 +70,7 @@ class _History:
         logs = [manager.create(topic, number, TOPIC_ID, _CONFIGS[topic]) for topic, number in keys]
         for epoch in (1, 2):
             for log in logs:
-                log.on_stored = self._acknowledge
+                log.listen(Listening(stored=partial(self._acknowledge, log)))
             for offset in range(logs[0].log_end_offset, _RECORDS):
                 for log in logs:
                     log.append_as_leader(batch(producer=(7, 0, offset)), epoch, NOW)

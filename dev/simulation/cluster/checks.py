@@ -295,7 +295,7 @@ class Checker:
             if n not in state.isr:
                 self.cluster.fail(f"leader {n} of {where} is not in its ISR {state.isr}")
             if mark > replica.log.stored_offset and replica.log.offline is None:
-                self.cluster.fail(f"high watermark {mark} of {where} is not stable at its leader")
+                self.cluster.fail(f"high watermark {mark} of {where} is not stored at its leader")
         before = self.marks.get(replica, 0)
         # If a follower's disk has corrupted data, it may copy records from its leader again.
         mends = isinstance(state, Follower) and self.cluster.nodes[n].disk.may_be_damaged
@@ -379,7 +379,7 @@ class Checker:
         self, n: int, replica: LocalReplica, state: PartitionState, committed: int
     ) -> None:
         """Every eligible leader has everything that was acknowledged, in its files."""
-        confirmed = max(replica.log.stored_offset, replica.log.state.cached_offset)
+        confirmed = max(replica.log.stored_offset, replica.log.state.durability.confirmed_offset)
         if confirmed < committed:
             self.cluster.fail(
                 f"node {n} may lead {replica.core.topic}-{replica.core.partition} "

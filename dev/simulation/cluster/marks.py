@@ -14,6 +14,7 @@ from typing import Any
 from unittest import mock
 
 from dev.simulation.cluster.kernel import SimLoop, running_process
+from pegel_broker.log.durability import Durability
 from pegel_broker.log.segments.recent_batches import RecentBatches
 from pegel_broker.log.state import LogState
 from pegel_broker.membership.broker_lifecycle import BrokerSession
@@ -34,7 +35,8 @@ IN_REPLICAS: dict[type, frozenset[str]] = {
     LocalReplica: frozenset({"core", "log"}),
     Leader: frozenset({"epoch", "isr", "partition_epoch", "proposed"}),
     Partition: frozenset({"high_watermark", "state"}),
-    LogState: frozenset({"deleted", "log_end_offset", "offline", "stored_offset"}),
+    LogState: frozenset({"deleted", "log_end_offset", "offline"}),
+    Durability: frozenset({"stored_offset"}),
     RecentBatches: frozenset({"_head"}),
 }
 

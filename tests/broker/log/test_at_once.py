@@ -82,7 +82,7 @@ async def test_with_flush_messages_even_acks_one_waits_for_the_sync() -> None:
     log = await _log(Harness(), flush_messages=1)
     assert _append(log) == 1
     await settle(log)
-    assert log.state.durable_offset >= 2
+    assert log.state.durability.durable_offset >= 2
 
 
 async def test_after_a_slow_write_the_queue_takes_over(monkeypatch: pytest.MonkeyPatch) -> None:

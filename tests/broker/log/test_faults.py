@@ -14,6 +14,7 @@ from dev.support.logs import (
     PATH,
     TOPIC_ID,
     Harness,
+    Listening,
     batch,
     config,
     drain,
@@ -50,7 +51,7 @@ async def test_after_a_failed_sync_the_log_directory_is_offline(file: str) -> No
     logs = [manager.create("t", n, TOPIC_ID) for n in range(2)]
     reasons: list[int] = []
     for log in logs:
-        log.on_offline = lambda log, _reason: reasons.append(log.partition)
+        log.listen(Listening(offline=lambda log=log: reasons.append(log.partition)))
         log.append_as_leader(batch(), 0, NOW)
         await settle(log)
     harness.disk.fault = _fail_on("sync", file)
@@ -329,10 +330,10 @@ async def test_an_error_after_a_write_does_not_delay_other_logs(
     manager = await Harness().manager()
     first, second = (manager.create("t", number, TOPIC_ID) for number in range(2))
 
-    def mistake(_log: PartitionLog) -> None:
+    def mistake() -> None:
         raise ZeroDivisionError
 
-    first.on_stored = mistake
+    first.listen(Listening(stored=mistake))
     for log in (first, second):
         log.append_as_leader(batch(), 0, NOW)
     await settle(second)

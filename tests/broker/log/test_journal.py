@@ -30,11 +30,11 @@ from pegel_broker.log.checkpoint_files import (
     UNREPLAYED_FILE,
     decode_properties,
 )
+from pegel_broker.log.durability import SyncUrgency
 from pegel_broker.log.journal import journal
 from pegel_broker.log.journal.format import BLOCK
 from pegel_broker.log.manager.open_directory import Identity, OpenOptions, open_directory
 from pegel_broker.log.progress import LoadProgress
-from pegel_broker.log.state import SyncUrgency
 
 META = f"{PATH}/{META_PROPERTIES_FILE}"
 JOURNAL = f"{PATH}/{JOURNAL_FILES[0]}"
@@ -343,7 +343,7 @@ async def test_a_replica_that_has_caught_up_does_not_wait_behind_bulk_syncs():
     logs = [manager.create("t", 1, TOPIC_ID), log]
     harness.queues.hold("log-bulk-sync")
     for each in logs:
-        each.state.sync_urgency = SyncUrgency.COPYING
+        each.state.durability.set_urgency(SyncUrgency.COPYING)
         each.append_as_follower(batch(base_offset=each.log_end_offset, leader_epoch=0))
         await drain(100)
     log.hurry_sync()
@@ -384,7 +384,7 @@ async def test_bulk_work_holds_up_neither_a_write_nor_a_new_log(size):
     trimmed = manager.create("t", 1, TOPIC_ID)
     await write(trimmed, 10)
     harness.queues.hold("log-bulk-sync", "log-bulk-files")
-    moving.state.sync_urgency = SyncUrgency.COPYING
+    moving.state.durability.set_urgency(SyncUrgency.COPYING)
     moving.append_as_follower(batch(base_offset=1, leader_epoch=0))
     trimmed.roll(NOW)
     trimmed.high_watermark = 1

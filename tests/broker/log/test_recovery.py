@@ -11,6 +11,7 @@ from dev.support.logs import (
     PATH,
     TOPIC_ID,
     Harness,
+    Listening,
     batch,
     config,
     drain,
@@ -22,7 +23,7 @@ from dev.support.tiers import quick_first
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.runtime.checksum import crc32c
-from pegel_broker.log import LogError, PartitionLog
+from pegel_broker.log import LogError
 from pegel_broker.log.checkpoint_files import CLEAN_SHUTDOWN_FILE, encode_clean_shutdown
 from pegel_broker.log.producers.snapshot_part import ENTRY
 
@@ -300,11 +301,11 @@ async def test_flush_messages_1_loses_nothing_in_a_power_failure() -> None:
     log = manager.create("t", 0, TOPIC_ID)
     stable = 0
 
-    def on_stored(log: PartitionLog) -> None:
+    def on_stored() -> None:
         nonlocal stable
         stable = log.stored_offset
 
-    log.on_stored = on_stored
+    log.listen(Listening(stored=on_stored))
     for number in range(40):
         log.append_as_leader(batch(2, producer=(7, 0, 2 * number)), 1, NOW)
         if number % 3 == 0:

@@ -11,6 +11,7 @@ from dev.support.logs import (
     SYNC_QUEUES,
     TOPIC_ID,
     Harness,
+    Listening,
     batch,
     config,
     drain,
@@ -156,9 +157,13 @@ async def test_a_sync_delays_only_its_own_log():
     for _ in range(3):
         synced.append_as_leader(batch(), 0, NOW)
         await append_to_each([unsynced])
-    assert (synced.state.written_offset, synced.stored_offset, unsynced.stored_offset) == (4, 1, 4)
+    assert (
+        synced.state.durability.written_offset,
+        synced.stored_offset,
+        unsynced.stored_offset,
+    ) == (4, 1, 4)
     stored = []
-    synced.on_stored = lambda log: stored.append(log.stored_offset)
+    synced.listen(Listening(stored=lambda: stored.append(synced.stored_offset)))
     harness.queues.release(*SYNC_QUEUES)
     await drain()
     assert stored == [2, 4]  # The first sync began before the last two writes.
@@ -202,7 +207,7 @@ async def test_records_that_a_killed_process_had_only_written_are_synced():
     await drain()
     harness.kill()
     manager = await harness.manager()
-    assert manager.get("t", 0).state.durable_offset == 2
+    assert manager.get("t", 0).state.durability.durable_offset == 2
     harness.lose_power()
     assert (await harness.manager(page_cache_lost=True)).get("t", 0).log_end_offset == 2
 

@@ -211,7 +211,7 @@ async def the_folder_is_removed(host):
 
 async def the_disk_has_lied(host):
     host.log.high_watermark = 1
-    host.log.state.recovery_point = 0
+    host.log.state.durability.recovery_point = 0
     host.log.checkpoints.write_checkpoints()
     await drain()
     journal = host.disk.files[f"{PATH}/{JOURNAL_FILES[0]}"]

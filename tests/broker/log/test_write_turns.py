@@ -30,4 +30,4 @@ async def test_logs_that_were_left_out_come_before_a_busy_one(monkeypatch):
     for log in reversed(logs):
         await settle(log)
     assert writes == [[0, 1, 2], [3, 4, 5], [6, 0]]
-    assert [log.state.written_offset for log in logs] == [3, 2, 2, 2, 2, 2, 2]
+    assert [log.state.durability.written_offset for log in logs] == [3, 2, 2, 2, 2, 2, 2]

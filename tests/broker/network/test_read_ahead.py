@@ -40,7 +40,7 @@ async def test_only_acks_all_is_read_far_ahead_of_the_writes(acks, taken):
         await other.ask(ApiVersionsRequest(), 0, ApiVersionsResponse)
         assert log.log_end_offset == 1 + taken
         writes.release()
-        await until(lambda: log.state.written_offset == 7)
+        await until(lambda: log.state.durability.written_offset == 7)
 
 
 async def test_a_small_producer_does_not_wait_for_the_records_of_a_large_one():
@@ -78,7 +78,11 @@ async def test_a_producer_waits_for_neither_syncs_nor_later_records(monkeypatch)
     harness.disk.fault = lambda _call, _path: harness.queues.hold("log-write")  # after one write
     harness.queues.release("log-write")
     await until(lambda: resumed)
-    assert log.state.durable_offset < log.state.written_offset < log.log_end_offset
+    assert (
+        log.state.durability.durable_offset
+        < log.state.durability.written_offset
+        < log.log_end_offset
+    )
     harness.disk.fault = None
     harness.queues.release("log-write", *syncs)
     await manager.close()
@@ -103,7 +107,7 @@ async def test_a_producer_goes_on_to_get_its_error(event):
         harness.queues.release("log-write")
     await until(lambda: resumed)
     assert resumed == [True]
-    assert log.state.written_offset == 0
+    assert log.state.durability.written_offset == 0
     harness.disk.fault = None
     harness.queues.release("log-write")
     await manager.close()

@@ -104,7 +104,7 @@ async def test_a_leader_of_the_last_release_gets_no_fetch_ahead_of_a_sync() -> N
             leader, follower = replicas.members.values()
             follower.queues.hold(*SYNC_QUEUES)
             answer = replicas.produce(1, b"only written")
-            await until(lambda: follower.log.state.written_offset == 2)
+            await until(lambda: follower.log.state.durability.written_offset == 2)
             await turns()
             fetched = leader.replica().core.follower_end_offset(2)
             follower.queues.release(*SYNC_QUEUES)

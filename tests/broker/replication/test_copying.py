@@ -6,7 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from dev.support.logs import NOW, TOPIC_ID, Harness, drain, settle
+from dev.support.logs import NOW, TOPIC_ID, Harness, Listening, drain, settle
 from dev.support.waiting import until
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.fetch import EpochEndOffset, PartitionData
@@ -67,7 +67,7 @@ class Following:
             call_later=lambda *timer: self.timers.append(timer), call_soon=lambda call: call()
         )
         self.copier.add(self.replica)
-        self.log.on_log_start = self.replica.on_copied  # as ``LocalReplica`` relays it
+        self.log.listen(Listening(log_start=self.replica.on_copied))  # as a replica does
         self.partition = self.session.partitions[KEY]
 
     def receive(self, *, asked: int = 6, after_others: int = 1, **fields) -> int:
@@ -165,7 +165,7 @@ async def test_a_fetch_waits_for_a_sync_only_if_it_gains_nothing_by_going_ahead(
         if case.endswith("far ahead of the disk"):
             follower.log.checkpoints.directory.backlog.limit = 0
         follower.receive(records=batches(6))
-        while follower.log.state.written_offset < 7:
+        while follower.log.state.durability.written_offset < 7:
             await drain(1)
         assert follower.log.stored_offset == 6
         assert follower.may_fetch == is_fetchable

@@ -32,8 +32,8 @@ class Log(SimpleNamespace):
         return self.log_start_offset
 
     @property
-    def stored_offset(self) -> int:
-        return self.log_end_offset - (not self.is_stored)
+    def durability(self) -> SimpleNamespace:
+        return SimpleNamespace(stored_offset=self.log_end_offset - (not self.is_stored))
 
 
 def partition(end: int, start: int = 0) -> FetchedPartition:

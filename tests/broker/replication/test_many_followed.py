@@ -86,7 +86,7 @@ def test_without_fetch_sessions_all_partitions_are_fetched_in_turn(
     partitions = fetcher_session.FetcherSession(1)
     for number in range(10):
         log = SimpleNamespace(log_end_offset=0, stored_offset=0, log_start_offset=0, is_stored=True)
-        log.saved_start_offset = 0
+        log.saved_start_offset, log.durability = 0, log
         replica = SimpleNamespace(topic_id=TOPIC_ID, log=SimpleNamespace(state=log))
         partitions.add((TOPIC_ID.int, number), fetcher_session.FetchedPartition(replica, 1))
     asked: list[int] = []

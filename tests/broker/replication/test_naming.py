@@ -60,6 +60,7 @@ def replica(number: int) -> LocalReplica:
         is_stored=True,
         is_about_to_be_stored=False,
         hurry_sync=lambda: None,
+        set_urgency=lambda _urgency: None,
         offline=None,
         deleted=False,
         truncation=None,
@@ -67,7 +68,7 @@ def replica(number: int) -> LocalReplica:
             directory=SimpleNamespace(room=SimpleNamespace(refuses_all=False))
         ),
     )
-    log.state = log
+    log.state = log.durability = log
     state = object.__new__(Follower)
     object.__setattr__(state, "epoch", 1)
     core = SimpleNamespace(partition=0, state=state, high_watermark=0)

@@ -5,8 +5,8 @@ import pytest
 from dev.support.logs import NOW, TOPIC_ID, Harness, batch, drain, settle
 from dev.support.replicas import Replicas
 from dev.support.waiting import until
+from pegel_broker.log.durability import SyncUrgency
 from pegel_broker.log.journal import journal
-from pegel_broker.log.state import SyncUrgency
 
 SMALL, LARGE = 100, 300_000
 
@@ -20,7 +20,7 @@ async def _written(replicas, size, acks):
     """Write one batch, and return the follower's log once that has written the batch too."""
     assert not (await replicas.produce(1, bytes(size), acks=acks)).error
     leader, follower = (replicas.members[broker].log for broker in (1, 2))
-    await until(lambda: follower.state.written_offset == leader.log_end_offset)
+    await until(lambda: follower.state.durability.written_offset == leader.log_end_offset)
     return follower
 
 
@@ -74,10 +74,10 @@ async def test_no_fetch_waits_for_a_late_round_or_for_a_sync_of_segments(size, u
     harness.queues.hold("log-journal")
     awaited.append_as_leader(batch(), 0, NOW)
     await until(lambda: awaited.is_about_to_be_stored)
-    late.state.sync_urgency = SyncUrgency.UNAWAITED
+    late.state.durability.set_urgency(SyncUrgency.UNAWAITED)
     late.append_as_leader(batch(size=size), 0, NOW)
-    await until(lambda: late.state.written_offset == 2)
-    late.state.sync_urgency = urgency
+    await until(lambda: late.state.durability.written_offset == 2)
+    late.state.durability.set_urgency(urgency)
     assert awaited.is_about_to_be_stored
     assert not late.is_about_to_be_stored
     harness.queues.release("log-journal")

@@ -137,7 +137,7 @@ def test_old_files_stay_until_the_new_copy_is_in_sync(site: Site) -> None:
     site.until(lambda: not site.old_files(site.c), 0.001)
     assert site.c in site.partition.isr
     log = site.nodes[site.c].node.replicas.replica("t", 0).log
-    assert log.state.durable_offset == log.log_end_offset
+    assert log.state.durability.durable_offset == log.log_end_offset
     assert site.nodes[site.c].disk.files[FILE].data == site.original
 
 

@@ -43,7 +43,7 @@ class Receipt(NamedTuple):
         """Return the receipt for the commit marker that has just been appended to ``log``."""
         epochs = log.epochs.newest(EPOCHS_MAX)
         # A power cut leaves what is synced. One epoch more is for a follower that has synced less.
-        unsynced = sum(start >= log.recovery_point for _, start in epochs)
+        unsynced = sum(start >= log.durability.recovery_point for _, start in epochs)
         start_offset = max(last_marker_offset(log.aborted) + 1, log.log_start_offset)
         return cls(start_offset, marker_offset, epochs[-unsynced - 2 :])
 

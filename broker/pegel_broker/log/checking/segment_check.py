@@ -57,7 +57,7 @@ class SegmentCheck:
         roll: Callable[[int], None],
     ) -> None:
         number = state.segments.number_of(segment.base_offset)
-        self.end_offset = min(state.end_offset_of(number), state.written_offset)
+        self.end_offset = min(state.end_offset_of(number), state.durability.written_offset)
         self._state = state
         self._directory = directory
         self._segment = segment

@@ -59,8 +59,8 @@ _CONTENT: dict[str, Callable[[LogState], int | None]] = {
     # Recovery treats a log that ends below this checkpoint as damaged. A follower that is catching
     # up may know a high watermark beyond what it has written, so the checkpoint is capped at the
     # written offset.
-    HIGH_WATERMARK_FILE: lambda log: min(log.high_watermark, log.written_offset),
-    RECOVERY_POINT_FILE: lambda log: log.recovery_point,
+    HIGH_WATERMARK_FILE: lambda log: min(log.high_watermark, log.durability.written_offset),
+    RECOVERY_POINT_FILE: lambda log: log.durability.recovery_point,
     # Kafka checkpoints the log start offset only if it lies within the first segment. Pegel also
     # checkpoints that offset while the files of removed segments still exist. Otherwise a restart
     # would find those files, and deleted records would reappear.

@@ -88,7 +88,7 @@ class FileReader:
         # Capture these three limits at the same moment, before the read begins. That way, records
         # that are written during the read lie beyond all three.
         end, end_offset = segment.written, self._state.end_offset_of(number)
-        gap_end = min(end_offset, self._state.written_offset, limit_offset)
+        gap_end = min(end_offset, self._state.durability.written_offset, limit_offset)
         if not end:
             return read_from(gap_end)
         position, slack = self._start(segment, offset)

@@ -21,7 +21,7 @@ async def bytes_from(state: LogState, tail: RecentBatches, reads: ReadQueue, off
     offset = max(offset, state.log_start_offset)
     if offset >= state.log_end_offset:
         return 0
-    if 0 <= tail.first_offset <= offset or offset >= state.written_offset:
+    if 0 <= tail.first_offset <= offset or offset >= state.durability.written_offset:
         run, *later = (memoryview(each) for each in tail.batches_from(offset))
         skipped = find_batch_end(lambda at, size: run[at : at + size], 0, len(run), offset)
         return len(run) - skipped + sum(map(len, later))

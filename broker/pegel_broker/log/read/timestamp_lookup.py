@@ -65,7 +65,7 @@ def _search_from(
         for segment in segments.all[segments.number_of(offset) :]
         if segment.max_timestamp >= timestamp and segment.written
     ]
-    unwritten = tail.batches_from(state.written_offset)
+    unwritten = tail.batches_from(state.durability.written_offset)
 
     def search() -> TimestampOffset | int | None:
         for segment, end in plans:
@@ -98,7 +98,7 @@ async def find_newest(
         LogError: KAFKA_STORAGE_ERROR.
     """
     start, segments = state.log_start_offset, state.segments
-    largest = newest_in(tail.batches_from(state.written_offset), start)
+    largest = newest_in(tail.batches_from(state.durability.written_offset), start)
     candidates = segments.all[segments.number_of(start) :]
     for segment in sorted(candidates, key=attrgetter("max_timestamp"), reverse=True):
         if segment.max_timestamp <= largest:

@@ -69,7 +69,7 @@ def remove_directory(
             rename(None)
 
     def sync_segments() -> Phases[None]:
-        yield [*segments[state.segments.number_of(state.recovery_point) :]]
+        yield [*segments[state.segments.number_of(state.durability.recovery_point) :]]
 
     def rename(_result: None) -> None:
         checkpoints.rename_away(state.folder, target, renamed)

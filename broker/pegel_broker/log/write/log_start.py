@@ -12,7 +12,6 @@ from itertools import groupby
 from pegel.protocol.record_batch.batch import HEADER_SIZE, read_header
 from pegel.runtime.disks.disk import Disk
 from pegel.runtime.logging.log_events import Event
-from pegel.runtime.scheduling.callbacks import ignore
 from pegel_broker.log.checking.segment_check import SegmentCheck
 from pegel_broker.log.checkpoint_files import LOG_START_FILE
 from pegel_broker.log.directory.checkpointing import DirectoryCheckpoints
@@ -38,21 +37,16 @@ _log = logging.getLogger("pegel.broker")
 
 
 class LogStart:
-    """Raises a log's start offset, and removes the segments below that offset.
+    """Raises a log's start offset, and removes the segments below that offset."""
 
-    ``on_log_start()`` is called whenever the start offset has moved, or has been saved.
-    """
-
-    __slots__ = ("_checkpoints", "_directory", "_on_log_start", "_state", "_unremoved", "_writer")
+    __slots__ = ("_checkpoints", "_directory", "_state", "_unremoved", "_writer")
 
     def __init__(
         self,
         state: LogState,
         writer: LogWriter,
         checkpoints: DirectoryCheckpoints,
-        on_log_start: Callable[[], None],
     ) -> None:
-        self._on_log_start = on_log_start
         self._state = state
         self._writer = writer
         self._checkpoints = checkpoints
@@ -92,13 +86,10 @@ class LogStart:
         def saved() -> None:
             if is_same_log():
                 state.saved_start_offset = max(state.saved_start_offset, offset)
-                self._on_log_start()
+                state.listener.on_log_start()
             done()
 
         self._directory.run_phases(state.folder, mark, marked, makes_room=True)
-
-    def on_deleted(self) -> None:
-        self._on_log_start = ignore
 
     def _raise_start(self, offset: int) -> None:
         state = self._state
@@ -106,7 +97,7 @@ class LogStart:
         state.epochs.truncate_from_start(offset)
         self._checkpoints.mark_epochs(state)
         self._checkpoints.mark(LOG_START_FILE)
-        self._on_log_start()
+        state.listener.on_log_start()
 
     def remove_below_start(self) -> int:
         """Remove segments that are entirely below the log start offset, and return their number."""

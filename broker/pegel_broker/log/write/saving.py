@@ -179,7 +179,7 @@ class LogSaver:
         """
         self.consider()
         state, segments = self._state, self._state.segments
-        saved = min(state.recovery_point, segments.saved_up_to(state.log_end_offset))
+        saved = min(state.durability.recovery_point, segments.saved_up_to(state.log_end_offset))
         if len(segments.all) > 1 and saved < segments.all[-1].base_offset:
             self._checkpoints.saves.request(self)
 

@@ -14,6 +14,7 @@ from pegel.text.plurals import counted
 from pegel_broker.log.errors import LogError
 from pegel_broker.log.manager.log_manager import LogManager
 from pegel_broker.log.partition_log import PartitionLog
+from pegel_broker.log.state import NO_LISTENER
 from pegel_broker.log.stats import ReplicationStats, TopicStats
 from pegel_broker.replication.metadata.leader_or_follower import ReplicaRoles
 from pegel_broker.replication.metadata.open_replica import drop_log, open_log
@@ -217,12 +218,10 @@ class MetadataApplier:
             lambda broker, epoch: may_be_in_sync(metadata.image, (topic_id, number), broker, epoch),
         )
         stats = self._partitions.topic_stats.setdefault(topic, TopicStats(topic))
-        replica = LocalReplica(core, log, topic_id, self._purgatory, stats)
+        replica = LocalReplica(core, log, topic_id, self._purgatory, stats, self._on_log_offline)
         replica.min_insync_replicas = metadata.min_insync_replicas(topic)
         replica.set_throttled(node_id, *throttled_by_role(values))
-        log.on_stored = replica.on_stored
-        log.on_log_start = replica.on_log_start
-        log.on_offline = self._on_log_offline
+        log.listen(replica)
         self._partitions.add(replica)
         if log.offline is not None:
             self._on_log_offline(log, log.offline)
@@ -283,7 +282,7 @@ class MetadataApplier:
 
     def _remove(self, replica: LocalReplica) -> None:
         self._partitions.remove(replica)
-        replica.log.on_stored = replica.log.on_log_start = None
+        replica.log.listen(NO_LISTENER)
         self._roles.end(replica)
 
     def _drop(self, replica: LocalReplica) -> None:
