@@ -85,7 +85,7 @@ def cordoned(image: MetadataImage) -> list[int]:
     return [
         node_id
         for node_id, broker in sorted(image.brokers.items())
-        if notes.get(f"{_CORDONED}{node_id}") == broker.incarnation.hex
+        if (noted := notes.get(f"{_CORDONED}{node_id}")) and noted == broker.incarnation.hex
     ]
 
 
