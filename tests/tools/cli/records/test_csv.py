@@ -75,6 +75,9 @@ def test_a_table_is_the_same_however_it_was_saved(text, step):
             [{"a": "x\ny", "b": '1" z'}, {"a": '"Til', "b": '"q" r'}],
         ),
         ('a\tb\n"Til\t12"\n', [{"a": '"Til', "b": '12"'}]),
+        ("id;Name, first, last\n1;a, b, c\n", [{"id": "1", "Name, first, last": "a, b, c"}]),
+        ("id\tSize (w,h,d)\n1\t1,2,3\n", [{"id": "1", "Size (w,h,d)": "1,2,3"}]),
+        ("id,n,Tags; notes\n1,2,a; b\n", [{"id": "1", "n": "2", "Tags; notes": "a; b"}]),
         ("a,b\n", []),
     ],
 )
@@ -97,6 +100,7 @@ def test_unusual_tables(text, found):
         ("amount\n1,5\n2,5\n", "line 2 has 2 cells"),
         ("a,b\n1,2,3\n4,5,6\n", "line 2 has 3 cells"),
         ("a,b;c\n1,2;3\n", "line 1 may be separated by semicolons or by commas"),
+        ("id;Size (w,h,d)\n1;1,2,3\n", "line 1 may be separated by semicolons or by commas"),
         ("a,b,a\n1,2,3\n", "line 1 .* has the name 'a' twice"),
         ("a,b,\n1,2,3\n", "line 2 has text in column 3, which has no name"),
         ("a|b\n1|2\n", r"sep=\|"),
@@ -174,6 +178,11 @@ def test_stray_quotes_join_no_rows_of_a_tsv_file(closing):
     lines = [b"%d\tRecord\t1999" % number for number in range(20)]
     lines[3], lines[15] = b'3\t"Til the morning\t1999', b"15\t%b\t1999" % closing
     assert rows(lines, cut=10, is_tsv=True) == lines
+
+
+def test_a_semicolon_in_each_row_does_not_make_later_quotes_wrong():
+    lines = [b"1,a,x;y"] * 50 + [b'"2",b,x;y']
+    assert rows(lines) == lines
 
 
 def test_json_in_a_cell_joins_no_rows():

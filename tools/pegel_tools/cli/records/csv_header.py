@@ -53,7 +53,8 @@ class Layout(NamedTuple):
         if self.header is None or self.width == 1:
             return (self.width,)
         fitting = sum(len(row.cells) == self.width for row in self.rows) / max(1, len(self.rows))
-        return 2, self.is_confirmed, -self.header.first, fitting, self.width
+        # If all rows fit both ways, the wider one may only cut at the commas within a column.
+        return 2, self.is_confirmed, -self.header.first, fitting, 0 if fitting == 1 else self.width
 
 
 def named_separator(line: str) -> str | None:
@@ -88,8 +89,13 @@ def chosen(fitting: Sequence[Layout]) -> Layout:
     if len(fitting) == 1 or layout.separator == TAB or not layout.rows:
         return layout
     assert layout.header is not None
-    if any(", " in name for name in layout.header.cells):  # such a comma is punctuation
-        return layout
+    commas = fitting[-1]
+    assert commas.header is not None
+    # A separator with a space behind it is punctuation, unless the other one has a space too.
+    has_commas = any(", " in name for name in layout.header.cells)
+    has_semicolons = any("; " in name for name in commas.header.cells)
+    if has_commas != has_semicolons:
+        return layout if has_commas else commas
     raise WrongLineError(
         layout.header.first,
         "may be separated by semicolons or by commas: put the line `sep=;` or `sep=,` above it",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from itertools import chain, pairwise, repeat
+from operator import attrgetter
 
 from pegel.producer.lines import Columns, Split, WrongLineError
 from pegel_tools.cli.records.csv_header import SAMPLE_LINES, layouts, named_separator
@@ -88,7 +89,9 @@ def whole_rows(
     named = named_separator(sample[0]) if sample else None
     if named is not None:
         first = [b"", *first[1:]]
-    separator = named or separator or layouts(sample, is_tsv=is_tsv)[0].separator
+    separator = named or separator
+    if separator is None:  # It only tells where quotes count, so a guess cuts no row.
+        separator = max(layouts(sample, is_tsv=is_tsv), key=attrgetter("width")).separator
     rows = first_rows(_texts(first[:SAMPLE_LINES]), separator).cells
     width = next((len(cells) for cells in rows if len(cells) > 1), 0)
     reader = RowReader(separator, width, first_line=first_line, allows_json=True)
