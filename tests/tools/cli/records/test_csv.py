@@ -101,6 +101,7 @@ def test_unusual_tables(text, found):
         ("a,b\n1,2,3\n4,5,6\n", "line 2 has 3 cells"),
         ("a,b;c\n1,2;3\n", "line 1 may be separated by semicolons or by commas"),
         ("id;Size (w,h,d)\n1;1,2,3\n", "line 1 may be separated by semicolons or by commas"),
+        ("Exported:,today\n\nid,amount\n1,5\n", "line 1 seems to be a title .* in line 3"),
         ("a,b,a\n1,2,3\n", "line 1 .* has the name 'a' twice"),
         ("a,b,\n1,2,3\n", "line 2 has text in column 3, which has no name"),
         ("a|b\n1|2\n", r"sep=\|"),
@@ -119,6 +120,38 @@ def test_what_is_not_written_is_told():
     table("Sales\n\na,b\n1,2\na,b\n", notes=(notes := []))
     table("1,Shop\n2,Bar\n", notes=notes)
     assert [note.split()[1] for note in notes] == ["title", "that", "1"]
+
+
+@pytest.mark.parametrize(
+    ("text", "line", "doubt"),
+    [
+        ("Sales, March\nid,name\n1,a\n2,b\n", 2, "a header"),
+        ("name,weight\n,kg\na,1.5\nb,\n", 2, "units"),
+        ("Customers\n\nemail\na@example.org\n", 1, "a title"),
+        ("alice,5\nbob,6\n", 1, "like data"),
+        ("id,amount\n1,5\n2,6\nTotal:,11\n\n", 4, "a total"),
+        ("id,amount\n1,5\n2,6\n,11\n", 4, "a total"),
+        ("id,name,amount\n1,a,5\n2,b,6\n\nSource: us,,\n", 5, "a footnote"),
+    ],
+)
+def test_a_row_that_may_have_another_purpose_is_named(text, line, doubt):
+    table(text, notes=(notes := []))
+    assert [(note.split()[1], doubt in note) for note in notes] == [(str(line), True)]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "country,2023,2024\na,1,2\nb,3,4\n",
+        "id,score\n1,n/a\n2,5\n3,\n",
+        "film,year\nAlien,1979\nTotal Recall,1990\n",
+        "name,city\n\na,b\n\nc,d\n",
+        "id,a,b\n1,,\n2,x,y\n3,,\n",
+    ],
+)
+def test_ordinary_rows_get_no_note(text):
+    table(text, notes=(notes := []))
+    assert notes == []
 
 
 def test_a_missing_column_is_refused_with_the_names_of_the_others():

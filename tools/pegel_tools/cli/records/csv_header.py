@@ -12,6 +12,7 @@ from pegel_tools.cli.records.csv_rows import CONTINUED, SEPARATORS, TAB, first_r
 # So many lines with text are enough to find the header.
 SAMPLE_LINES = 40
 _TITLE_LINES_MAX = 10
+_TOTALS = {"total", "totals", "grand total", "sum", "summe", "gesamt", "totale", "totaal"}
 
 
 class Row(NamedTuple):
@@ -47,7 +48,40 @@ class Layout(NamedTuple):
     @property
     def is_settled(self) -> bool:
         """Whether later lines could not show that the header is a title."""
-        return self.is_confirmed and self.header is not None and not _may_be_title(self.header)
+        if self.header is None or not self.is_confirmed or _may_be_title(self.header):
+            return False
+        return len(self.rows) > 1 or self.rows[0].first == self.header.last + 1
+
+    @property
+    def is_header_set_off(self) -> bool:
+        """Whether an empty row follows the header, as it follows a title, but not the next row."""
+        if self.header is None or len(self.rows) < 2:
+            return False
+        first, second = self.rows[:2]
+        return first.first > self.header.last + 1 and second.first == first.last + 1
+
+    @property
+    def has_second_header(self) -> bool:
+        """Whether the first row has no number, but text above a column of numbers."""
+        if self.header is None or not self.rows:
+            return False
+        first = self.rows[0].cells
+        if len(first) != self.width or first == self.header.cells or any(map(is_number, first)):
+            return False
+        columns = zip(*(row.cells for row in self.rows), strict=False)
+        return any(
+            top.strip() and any(below) and all(map(is_number, filter(None, below)))
+            for top, *below in columns
+        )
+
+    def looks_like_footer(self, last: Row) -> bool:
+        """Whether the table's last row is labelled as a total, or is much emptier than the rest."""
+        filled = _filled(last)
+        if self.width > 1 and filled[0].strip(" :").casefold() in _TOTALS:
+            return True
+        others = [len(_filled(row)) for row in self.rows if row.first < last.first]
+        is_sparse = not last.cells[0].strip() or 2 * len(filled) < self.width
+        return is_sparse and len(others) > 1 and len(filled) < min(others)
 
     def rank(self) -> tuple[float, ...]:
         if self.header is None or self.width == 1:
@@ -129,9 +163,13 @@ def _read(
     return Layout(separator, skips_spaces, titles, rows[len(titles)], rows[len(titles) + 1 :])
 
 
+def _filled(row: Row) -> list[str]:
+    return [cell for cell in row.cells if cell.strip()]
+
+
 def _may_be_title(row: Row) -> bool:
     """A title fills one cell. So does the header ``,price``, whose first column is an index."""
-    filled = [cell for cell in row.cells if cell.strip()]
+    filled = _filled(row)
     return len(filled) == 1 and (len(row.cells) != 2 or row.cells[0] == filled[0])
 
 

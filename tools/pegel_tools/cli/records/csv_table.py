@@ -12,7 +12,7 @@ from msgspec.json import Encoder
 
 from pegel.producer.lines import WrongLineError
 from pegel.text.plurals import counted
-from pegel_tools.cli.records.csv_header import SAMPLE_LINES, Layout, chosen, is_number, layouts
+from pegel_tools.cli.records.csv_header import SAMPLE_LINES, Layout, Row, chosen, is_number, layouts
 from pegel_tools.cli.records.csv_rows import SEPARATORS, RowReader, Rows
 from pegel_tools.cli.records.key_field import some_names
 
@@ -34,7 +34,7 @@ def table_lines(
     Args:
         chunks: lines with their ends.
         first_line: rows before this line are left out, even if they are wrong.
-        tell: gets a note about each line with text that is not written.
+        tell: gets notes about lines that are not written, and about rows that may be no data.
 
     Raises:
         WrongLineError: all lines before the wrong one have been yielded.
@@ -54,6 +54,7 @@ def table_lines(
         for rows in reader.feed(more or [], before, is_last=more is None):
             yield from table.as_json(rows)
         before += len(more or ())
+    table.check_last_row()
 
 
 def _decoded(chunks: Iterable[list[bytes]]) -> Iterator[list[str]]:
@@ -112,13 +113,34 @@ class _Table:
         # Spaces around a name are invisible in a spreadsheet, and nobody would type them.
         self._names = [name.strip() for name in self._header]
         self._unnamed = [column for column, name in enumerate(self._names) if not name]
-        self._has_rows = False
+        self._last: Row | None = None  # the last row that has become a record
         self._check_header(key_field)
         self._object = _object_maker(self._names)
         if layout.titles:
             tell(f"the title is skipped; the header is line {self._header_line}")
-        elif is_number(self._names[0]):
-            tell(f"line {self._header_line} is taken as the header, although it looks like data")
+        self._tell_doubts(is_header_known=key_field is not None)
+
+    def _tell_doubts(self, *, is_header_known: bool) -> None:
+        """Ordinary tables may look like this too, so these rows are neither skipped nor refused."""
+        layout, taken = self._layout, f"line {self._header_line} is taken as the header"
+        # Years are common names of columns, except of the first one.
+        numbers = [name for name in self._names if is_number(name) and len(name) != 4]
+        if not layout.titles and (is_number(self._names[0]) or (numbers and not is_header_known)):
+            self._tell(f"{taken}, although it looks like data")
+        elif layout.is_header_set_off and not is_header_known:
+            self._tell(f"{taken}, although an empty row sets it off like a title")
+        if layout.has_second_header and layout.rows[0].first >= self._first_line:
+            self._tell(
+                f"line {layout.rows[0].first} is taken as data, although it looks like a header or "
+                "a row of units"
+            )
+
+    def check_last_row(self) -> None:
+        if self._last is not None and self._layout.looks_like_footer(self._last):
+            self._tell(
+                f"line {self._last.first} is taken as data, although it looks like a total or a "
+                "footnote"
+            )
 
     def _check_header(self, key_field: str | None) -> None:
         names, first = self._names, self._names[0]
@@ -131,6 +153,13 @@ class _Table:
             why = f"is the header, and has the name {twice[0]!r:.100} twice: rename one column"
         elif key_field is not None and key_field not in names:
             why = f"is the header, and has no column {key_field!r}, only {some_names(names)}"
+        elif (
+            key_field is None and self._layout.is_header_set_off and self._layout.has_second_header
+        ):
+            why = (
+                f"seems to be a title above the header in line {self._layout.rows[0].first}: "
+                "remove the title, or if it is the header, the empty row below it"
+            )
         else:
             return
         raise WrongLineError(self._header_line, why)
@@ -144,7 +173,8 @@ class _Table:
             and all(map(str.strip, map("".join, rows)))
             and self._header not in rows
         ):
-            self._has_rows = True
+            number = found.before + len(rows)
+            self._last = Row(number, number, rows[-1])
             yield _encoder.encode_lines(starmap(self._object, rows)).splitlines()
             return
         lines: list[bytes] = []
@@ -164,7 +194,7 @@ class _Table:
         if cells == self._header and len(cells) > 1:
             self._tell("rows that repeat the header are skipped")
             return b""
-        self._has_rows = True
+        self._last = Row(number, number, cells)
         if not self._unnamed:
             return _encoder.encode(self._object(*cells))
         row = dict(zip(self._names, cells, strict=True))
@@ -186,7 +216,7 @@ class _Table:
             f"has {counted(width, 'cell')}, but the header (line {self._header_line}) has "
             f"{expected}, separated by {SEPARATORS.get(separator, repr(separator))}"
         )
-        if not self._has_rows:
+        if self._last is None:
             why += f"; if line {self._header_line} is a title, remove it"
         if width > expected:
             why += f"; a cell with {separator!r} in it needs quotes"
