@@ -11,7 +11,9 @@ from __future__ import annotations
 import fcntl
 import os
 import shlex
+import shutil
 import signal
+import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -36,6 +38,7 @@ from pegel_tools.cli.shared.value_types import Directory
 # In seconds. `pegel up` kills nodes that make no progress for 30 s.
 STOP_TIMEOUT = 60.0
 _NOTICE = 3.0
+_LSOF_TIMEOUT = 20.0
 _CHECK_INTERVAL = 0.02
 
 
@@ -105,9 +108,14 @@ def _stop_nodes(directory: Path) -> list[str]:
 
 
 def _has_open(pid: int, path: Path) -> bool:
-    """Only Linux lists open files in /proc, and only there do containers share a host's locks."""
+    """Only Linux lists open files in /proc. macOS comes with lsof."""
     if sys.platform != "linux":
-        return pid > 0
+        lsof = shutil.which("lsof") or "/usr/sbin/lsof"
+        with suppress(OSError, subprocess.TimeoutExpired):
+            command = [lsof, "-t", "-a", "-p", str(pid), "--", str(path)]
+            found = subprocess.run(command, capture_output=True, timeout=_LSOF_TIMEOUT, check=False)
+            return pid > 0 and found.stdout.split() == [b"%d" % pid]
+        return False
     with suppress(OSError):
         for link in Path(f"/proc/{pid}/fd").iterdir():
             with suppress(OSError):  # That file was closed meanwhile.

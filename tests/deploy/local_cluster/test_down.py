@@ -2,10 +2,12 @@
 
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
 from contextlib import closing
+from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
@@ -52,7 +54,6 @@ def test_a_wrong_folder_is_an_error(tmp_path):
 
 
 @pytest.mark.process
-@pytest.mark.linux("only Linux lists a process's open files")
 def test_a_node_of_another_container_is_an_error_and_gets_no_signal(tmp_path, monkeypatch):
     """A script would otherwise go on to delete the node's files."""
     monkeypatch.setattr(down, "NODES_WAIT", 0.0)
@@ -66,6 +67,17 @@ def test_a_node_of_another_container_is_an_error_and_gets_no_signal(tmp_path, mo
         done = run(tmp_path)
     assert (done.exit_code, "node-4 runs as another user" in done.output) == (1, True)
     assert other.returncode == 0
+
+
+@pytest.mark.process
+def test_without_proc_only_a_process_with_the_lock_file_counts_as_the_node(tmp_path, monkeypatch):
+    monkeypatch.setattr(down, "sys", SimpleNamespace(platform="darwin"))
+    with (
+        subprocess.Popen(["cat"], stdin=subprocess.PIPE) as other,
+        closing(RealDisk().lock(str(lock := tmp_path / "node.lock"))),
+    ):
+        assert not down._has_open(other.pid, lock)
+        assert down._has_open(os.getpid(), lock) or not shutil.which("lsof")
 
 
 def _up_detached(directory, *options):
