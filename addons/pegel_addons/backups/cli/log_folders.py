@@ -22,6 +22,7 @@ from pegel_broker.log.checkpoint_files import (
     REPLAYED_FILE,
     SET_ASIDE_JOURNAL,
     UNREPLAYED_FILE,
+    WAITING_FILE,
     CheckpointError,
     decode_offsets,
 )
@@ -30,6 +31,8 @@ from pegel_broker.log.log_folders import is_log_file
 _FOLDER = re.compile(r"([a-zA-Z0-9._-]+)(?:-|\++)(\d+)(\.[0-9a-f]{32}-stray)?")
 _SEGMENT = re.compile(r"\d{20}\.log")
 _TOPIC_ID = re.compile(r"^topic_id: (\S+)", re.MULTILINE)
+# See ``pegel_broker.log.manager.waiting_logs``.
+_HELD_FILE, _KEPT_FILE = "journal-held", "journal-kept"
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +84,8 @@ def find_folders(places: Iterable[Path], *, only_strays: bool = False) -> Found:
     for directory, folders in by_directory.items():
         wanted = [folder for folder in folders if folder.is_stray or not only_strays]
         journal = Journal() if only_strays else _journal_of(directory)
+        if (directory / _HELD_FILE).exists():
+            _restrict_to_waiting(journal, directory, folders)
         is_current = _is_current(directory)
         found.damage += journal.damage
         for folder in wanted:
@@ -134,6 +139,22 @@ def _journal_of(log_dir: Path) -> Journal:
     if is_current:
         journal.damage += [f"{path} is missing" for path in paths if not path.exists()]
     return journal
+
+
+def _restrict_to_waiting(journal: Journal, log_dir: Path, folders: Sequence[LogFolder]) -> None:
+    """Drop what a held journal has of logs that may have been truncated or deleted since.
+
+    If its replay has left batches over, those without a folder may be the only copy, and stay.
+    """
+    waits = {
+        (folder.topic_id, folder.tp.partition): (folder.path / WAITING_FILE).exists()
+        for folder in folders
+        if not folder.is_stray
+    }
+    has_left_overs = (log_dir / _KEPT_FILE).exists()
+    journal.batches = {
+        key: batches for key, batches in journal.batches.items() if waits.get(key, has_left_overs)
+    }
 
 
 def _replayed(folder: Path) -> dict[tuple[str, int], tuple[str, int]]:

@@ -15,6 +15,7 @@ from click.testing import CliRunner, Result
 from pegel.protocol.record_batch.batch import read_header, write_header
 from pegel.protocol.record_batch.control import EndMarker, encode_marker
 from pegel.protocol.record_batch.encode import encode_batch
+from pegel.runtime.disks.disk import RealDisk
 from pegel_addons.backups.cli.command import backup
 from pegel_addons.backups.cli.contents import moments
 from pegel_addons.backups.cli.format import BackupError, Extent, Moment, TopicBackup
@@ -25,6 +26,7 @@ from pegel_addons.backups.cli.stores import open_store
 from pegel_broker.log.checkpoint_files import JOURNAL_MARK, encode_offsets, encode_uuid
 from pegel_broker.log.journal import format as journal_format
 from pegel_broker.log.journal.format import BLOCK
+from pegel_broker.log.manager.waiting_logs import end_replay
 from pegel_tools.copying.pace import Progress
 from tests.addons.backups.cli.cluster import new_cluster, records_of
 
@@ -213,6 +215,29 @@ def test_the_journal_continues_the_segments(tmp_path: Path, segment, place) -> N
     result = _salvage(tmp_path, tmp_path / "node" / place, "--all")
     assert result.exit_code == 0, result.output
     assert _restored(tmp_path) == _values(0, 1, 2, 3)
+
+
+@pytest.mark.parametrize(("waiting", "offsets"), [("t-0", range(5)), ("other", [0])])
+def test_a_held_journal_continues_only_the_logs_that_wait(tmp_path: Path, waiting, offsets) -> None:
+    _crashed(tmp_path / "log", BATCHES[0], BATCHES)
+    _hold(tmp_path / "log", waiting, has_left_overs=True)
+    assert _salvage(tmp_path, tmp_path / "log", "--all").exit_code == 0
+    assert _restored(tmp_path) == _values(*offsets)
+
+
+@pytest.mark.parametrize("has_left_overs", [False, True])
+def test_a_held_journal_revives_no_deleted_log(tmp_path: Path, has_left_overs: bool) -> None:
+    _journal(tmp_path / "log", BATCHES)
+    _hold(tmp_path / "log", "other", has_left_overs=has_left_overs)
+    assert bool(find_folders([tmp_path / "log"]).folders) == has_left_overs
+
+
+def _hold(log: Path, waiting: str, *, has_left_overs: bool) -> None:
+    (log / waiting).mkdir(exist_ok=True)
+    folders = [str(log / waiting)]
+    end_replay(
+        RealDisk(), str(log), waiting=folders, has_left_overs=has_left_overs, log_ends={}, unique=ID
+    )
 
 
 def test_a_stray_folder_gets_the_batches_that_it_keeps_and_not_its_successors(tmp_path) -> None:
