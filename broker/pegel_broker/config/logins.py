@@ -6,7 +6,8 @@ open, and so may one that a setting opens explicitly.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from pegel.security.x509 import Certificate
 from pegel.text.parsing.addresses import is_loopback, write_address
@@ -90,6 +91,14 @@ def shared_authority_problem(
         ):
             return _open_controller(_SHARED_AUTHORITY, address)
     return ""
+
+
+def with_certificates_asked(config: NodeConfig, dynamic: Mapping[str, str]) -> NodeConfig | None:
+    """Return the config with those dynamic settings that ask clients for certificates, if any."""
+    names = [_CLIENT_AUTH, *(own_name(each.name, _CLIENT_AUTH) for each in config.listeners)]
+    values = {name: dynamic.get(name, "").strip().lower() for name in names}
+    asking = {name: value for name, value in values.items() if value in {"required", "requested"}}
+    return replace(config, settings={**config.settings, **asking}) if asking else None
 
 
 def admits_any_node_on_request(config: NodeConfig) -> bool:

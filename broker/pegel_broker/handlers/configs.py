@@ -39,6 +39,7 @@ from pegel_controller.config import (
 )
 from pegel_controller.control.configs import (
     RESOURCE_CLIENT_METRICS,
+    SET,
     named_twice,
 )
 from pegel_controller.control.topics import TopicError, check_name
@@ -163,22 +164,23 @@ async def _alter(
 ) -> list[T]:
     """A ``response`` for each resource, in the order of the request.
 
-    Log levels are changed in this process; the controller decides on everything else.
+    Log levels are changed in this process; the controller decides on everything else, except for
+    what only a broker's own files can show to be unsafe.
     """
     twice = named_twice(wanted)
-    here = [
-        not replace
-        and r.resource_type == RESOURCE_BROKER_LOGGER
-        and (r.resource_type, r.resource_name) not in twice
-        for r in wanted
-    ]
-    there = tuple(r for r, own in zip(wanted, here, strict=True) if not own)
+
+    def decide_here(resource: m.ConfigResource) -> m.ConfigResourceResult | None:
+        if (resource.resource_type, resource.resource_name) in twice:
+            return None
+        if resource.resource_type == RESOURCE_BROKER_LOGGER and not replace:
+            return _alter_levels(request.broker, resource, validate_only)
+        return _refuse_unsafe(request.broker, resource)
+
+    here = [decide_here(r) for r in wanted]
+    there = tuple(r for r, own in zip(wanted, here, strict=True) if own is None)
     asked = m.AlterConfigsRequest(there, validate_only, replace)
     from_controller = iter(await _ask_controller(request, asked))
-    results = [
-        _alter_levels(request.broker, r, validate_only) if own else next(from_controller)
-        for r, own in zip(wanted, here, strict=True)
-    ]
+    results = [next(from_controller) if own is None else own for own in here]
     if not validate_only:
         _tell_idle(wanted, results)
     return [
@@ -204,6 +206,14 @@ async def _ask_controller(
             for r in asked.resources
         ]
     return answer.resources
+
+
+def _refuse_unsafe(broker: Broker, resource: m.ConfigResource) -> m.ConfigResourceResult | None:
+    kind, name = resource.resource_type, resource.resource_name
+    values = {one.key: one.value or "" for one in resource.operations if one.operation == SET}
+    if kind == RESOURCE_BROKER and (problem := broker.settings_problem(values)):
+        return m.ConfigResourceResult(kind, name, ErrorCode.INVALID_CONFIG, problem)
+    return None
 
 
 def _alter_levels(

@@ -79,6 +79,8 @@ class Broker:
     authorizer: BrokerAuthorizer | None = None
     quotas: ClientQuotas = field(default_factory=lambda: ClientQuotas(Windows()))
     supported_features: SupportedFeatures = field(default_factory=supported_features)
+    # Says why this node cannot run with some dynamic broker configs; "" if it can.
+    settings_problem: Callable[[Mapping[str, str]], str] = lambda _settings: ""
     # Internal topics that are being created, by name.
     creating: dict[str, asyncio.Future[None]] = field(default_factory=dict)
     # When active brokers were fenced, by this node's monotonic clock.

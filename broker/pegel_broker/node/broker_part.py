@@ -42,7 +42,13 @@ from pegel_broker.node.context import NodeContext
 from pegel_broker.node.data_directory import DataDirectory
 from pegel_broker.node.declared_topics import DeclaredTopics
 from pegel_broker.node.first_start_settings import log_ignored
-from pegel_broker.node.listening import OPEN_TO_ALL, Address, binding, warn_unencrypted
+from pegel_broker.node.listening import (
+    OPEN_TO_ALL,
+    Address,
+    binding,
+    dynamic_settings_problem,
+    warn_unencrypted,
+)
 from pegel_broker.node.log_maintenance import LogMaintenance
 from pegel_broker.node.offline_replicas import OfflineReport
 from pegel_broker.node.storage_part import StoragePart
@@ -57,6 +63,7 @@ from pegel_controller.control.directory_verdict import DirectoryVerdict
 from pegel_controller.control.heartbeat_gaps import SILENCE_MAX
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.metadata.features import SHARE_GROUPS, level_of
+from pegel_controller.metadata.image import RESOURCE_BROKER
 from pegel_controller.metadata.log_id import log_id_of
 from pegel_controller.metadata.replication_defaults import to_declare
 from pegel_controller.node.controller_addresses import Controllers
@@ -223,6 +230,7 @@ class BrokerPart:
             supported_features=supported_features(
                 has_extension=self._context.controller_extension is not None
             ),
+            settings_problem=partial(dynamic_settings_problem, config, self._context.tls),
             new_services=[addon.service for addon in addons if addon.service],
         )
 
@@ -362,6 +370,11 @@ class BrokerPart:
         await session.caught_up.wait()
         self._storage.on_registered(session.incarnation, session.verdict)
         if self._stop_without_queues():
+            return
+        # An earlier release, or a broker with other settings, may have accepted them.
+        stored = self.broker.image.configs.get((RESOURCE_BROKER, str(config.node_id)), {})
+        if problem := self.broker.settings_problem(stored):
+            self._context.fail(problem)
             return
         try:
             await prepare_users(config, world, self.broker)

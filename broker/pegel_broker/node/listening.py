@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
 from pegel.runtime.tls.certificates import PemError
 from pegel.text.parsing.addresses import write_address
-from pegel_broker.config.logins import shared_authority_problem
+from pegel_broker.config.logins import shared_authority_problem, with_certificates_asked
 from pegel_broker.config.node_config import CONTROLLER_PREFIX, NodeConfig
 from pegel_broker.node.errors import NodeError
 from pegel_broker.security.tls import NodeTls, describe
@@ -45,6 +45,17 @@ def check_certificates(config: NodeConfig, tls: NodeTls) -> None:
         _log.log(level, "%s", message)
     if problem := shared_authority_problem(config, lambda listener: tls.at(listener).authorities):
         raise NodeError(problem)
+
+
+def dynamic_settings_problem(config: NodeConfig, tls: NodeTls, dynamic: Mapping[str, str]) -> str:
+    """Say why these dynamic settings would let a client's certificate admit a node; else ""."""
+    if (changed := with_certificates_asked(config, dynamic)) is None:
+        return ""
+    try:
+        problem = shared_authority_problem(changed, lambda listener: tls.at(listener).authorities)
+    except PemError as error:
+        return str(error)
+    return problem and f"with ssl.client.auth as a dynamic setting, {problem}"
 
 
 def warn_unencrypted(address: Address) -> None:

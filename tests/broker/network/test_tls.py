@@ -19,7 +19,9 @@ from dev.support.node import NodeUnderTest, running_node
 from pegel.protocol.messages.metadata import MetadataRequest
 from pegel.runtime.tls.handshakes import Cause, HandshakeError
 from pegel.security.keystores import read_store
+from pegel_broker.config import logins
 from pegel_broker.config.node_config import NodeConfig
+from pegel_broker.node.node import Node
 from pegel_broker.security import tls
 from pegel_broker.security.tls import (
     COMPLAINT_INTERVAL,
@@ -245,3 +247,27 @@ def test_a_pem_chain_may_begin_with_its_number() -> None:
     """As in what `openssl s_client -showcerts` prints; PKCS12 begins with the same byte."""
     chain = b"0 s:CN = node\n" + Path(NODE).read_bytes()
     assert read_store("chain.pem", lambda _: chain, "") == chain.decode()
+
+
+@pytest.mark.parametrize("name", ["ssl.client.auth", "listener.name.ssl.ssl.client.auth"])
+async def test_a_shared_authority_is_refused_as_a_dynamic_setting_too(monkeypatch, name):
+    monkeypatch.setattr(logins, "exposed_controller", lambda _config: ("node-1.example", 9093))
+    async with running_node(certificate=NODE) as node, _client(node, ALICE) as client:
+        with pytest.raises(pegel.PegelError, match=r"(?s)one CA signs.*node\.secret\.file"):
+            await client.admin.alter_config("broker", "1", {name: "required"})
+        await client.admin.alter_config("broker", "1", {name: "none"})
+    secret = {"files": {"/secret": "0123456789abcdef" * 4}, "node_secret_file": "/secret"}
+    async with running_node(certificate=NODE, **secret) as node, _client(node, ALICE) as client:
+        await client.admin.alter_config("broker", "1", {name: "required"})
+
+
+async def test_a_start_checks_the_dynamic_settings_that_are_stored(monkeypatch):
+    async with running_node(certificate=NODE) as node, _client(node, ALICE) as client:
+        await client.admin.alter_config("broker", "1", {"ssl.client.auth": "required"})
+    monkeypatch.setattr(logins, "exposed_controller", lambda _config: ("node-1.example", 9093))
+    again = Node(node.node.world, node.node.config)
+    await again.start()
+    try:
+        assert "one CA signs" in str(await asyncio.wait_for(again.failed, 60))
+    finally:
+        await again.stop(controlled=False)
