@@ -164,6 +164,12 @@ def create(
                 f"this backup lacks {counted(done.hidden_values, 'shared value')} that this user "
                 "is not authorized to see: run `pegel rights allow USER describe --transaction '*'`"
             )
+        if done.moment.may_revive:
+            fail(
+                f"this backup may have deleted keys of {some(done.moment.may_revive)}: reading "
+                "took longer than delete.retention.ms, so it may have missed tombstones. Raise "
+                "that setting of the topic, or --limit, and back up again"
+            )
         if done.overtaken and not done.unavailable:
             fail(
                 f"this backup can be restored, but may lack keys of {some(done.overtaken)}: "
@@ -205,6 +211,7 @@ def _report_created(done: Created, *, as_json: bool) -> None:
                 "hidden": done.hidden,
                 "hidden_values": done.hidden_values,
                 "may_lack_keys": done.overtaken,
+                "may_revive_keys": done.moment.may_revive,
                 "transactions_may_be_split": done.moment.may_be_split,
                 "unavailable": [
                     {"topic": tp.topic, "partition": tp.partition, "reason": why}

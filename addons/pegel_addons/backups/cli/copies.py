@@ -22,6 +22,7 @@ class Copy:
     partition; marks are missing if the last backup was interrupted, or made by 0.2.0 or earlier.
     ``behind``: an earlier ``complete_ms`` for partitions that were unavailable.
     ``delete_retention_ms``: the topic's value at the last backup, if it was compacted.
+    ``may_revive``: the last backup may have missed tombstones.
     """
 
     topic_id: str
@@ -31,6 +32,11 @@ class Copy:
     ends: dict[int, int] = field(default_factory=dict)
     marks: dict[int, Mark] = field(default_factory=dict)
     behind: dict[int, int] = field(default_factory=dict)
+    may_revive: bool = False
+
+    @property
+    def all_complete_ms(self) -> int:
+        return min([self.complete_ms, *self.behind.values()])
 
     def without(self, partitions: Collection[int]) -> Copy:
         return replace(
@@ -57,6 +63,7 @@ def copies(last: Moment | None, newer: Iterable[DataFile]) -> dict[str, Copy]:
         ends = {number: extent.end for number, extent in enumerate(topic.partitions)}
         kept_ms = tombstones_kept_ms({**topic.inherited, **topic.settings})
         found[topic.name] = Copy(topic.topic_id, topic.copy, last.began_ms, kept_ms, ends)
+        found[topic.name].may_revive = topic.name in last.may_revive
     for name, number, mark in last.marks if last is not None else ():
         found[name].marks[number] = mark
     for name, number, complete_ms in last.behind if last is not None else ():
@@ -84,11 +91,12 @@ def why_again(copy: Copy, now: Present, now_ms: int) -> str:
         extent = now.partitions.get(number)
         if extent is None or extent.end < end:
             return "it has lost records"
+    if copy.may_revive:
+        return "the last backup may have missed tombstones"
     # A record that deletes a key may itself be gone by now: the copy would keep the key for ever.
     # The setting may have changed at any time since the last backup, so the lower value counts.
     values = (now.delete_retention_ms, copy.delete_retention_ms)
     retention = min((value for value in values if value is not None), default=None)
-    complete_ms = min([copy.complete_ms, *copy.behind.values()])
-    if retention is not None and (now_ms - complete_ms) * _SHARE > retention:
+    if retention is not None and (now_ms - copy.all_complete_ms) * _SHARE > retention:
         return "it is compacted, and the last backup is too old"
     return ""

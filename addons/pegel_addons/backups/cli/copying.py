@@ -11,6 +11,7 @@ from pegel_addons.backups.cli.copies import Copy, copies, why_again
 from pegel_addons.backups.cli.earlier import Earlier
 from pegel_addons.backups.cli.format import PARTLY_LOST_MS, Extent, TopicBackup
 from pegel_addons.backups.cli.snapshot import TopicNow
+from pegel_addons.backups.cli.tombstones import TombstoneWatch
 from pegel_tools.copying.proof import Mark, Proof
 from pegel_tools.copying.settings import tombstones_kept_ms
 
@@ -46,6 +47,7 @@ class Copying:
         }
         self._from = {tp: extent.start for tp, extent in extents.items()}
         self._kept: dict[TopicPartition, Extent] = {}
+        self._continued: dict[str, Copy] = {}
         self._finished = copies(earlier.last, ())
         self._last_topics = {
             topic.name: topic
@@ -92,6 +94,7 @@ class Copying:
                 why = "the last batch that was backed up has been compacted, or is damaged"
                 self.again.setdefault(tp.topic, why)
         continued = {name: copy for name, copy in continued.items() if name not in self.again}
+        self._continued = continued
         for name, copy in continued.items():
             self._began[name] = copy.began
             self._from |= {TopicPartition(name, n): end for n, end in copy.ends.items()}
@@ -173,12 +176,15 @@ class Copying:
             self._extents[tp] = Extent(min(self._extents[tp].start, end), end)
         return ends
 
-    def compacted(self) -> set[str]:
-        return {
-            topic.description.name
-            for topic in self._topics
-            if tombstones_kept_ms(topic.settings.in_effect) is not None
-        }
+    def new_watches(self) -> dict[str, TombstoneWatch]:
+        """Return one for each compacted topic."""
+        watches = {}
+        for topic in self._topics:
+            if (kept_ms := tombstones_kept_ms(topic.settings.in_effect)) is not None:
+                copy = self._continued.get(name := topic.description.name)
+                since_ms = self._now_ms if copy is None else copy.all_complete_ms
+                watches[name] = TombstoneWatch(since_ms + kept_ms, is_continued=copy is not None)
+        return watches
 
     def topic(self, name: str) -> tuple[str, str, int]:
         return name, self.ids[name], self._began[name]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 
@@ -36,6 +36,7 @@ from pegel_addons.backups.cli.shared_state import (
 )
 from pegel_addons.backups.cli.snapshot import OffsetsOfGroups, TopicNow
 from pegel_addons.backups.cli.stores import Store
+from pegel_addons.backups.cli.tombstones import TombstoneWatch, record_count
 from pegel_addons.backups.cli.unavailable import carry_over, find_unavailable, with_earlier_groups
 from pegel_addons.backups.cli.writing import FILE_BYTES, DataWriter
 from pegel_tools.copying.asking import all_hidden_topics, hidden_topics
@@ -158,6 +159,9 @@ class _Backup:
     just_read: set[tuple[str, str, int]] = field(default_factory=set)
     rounds: int = 1
     whole_from: dict[TopicPartition, int] = field(default_factory=dict)
+    # By copy, as from ``Copying.topic``, because a copy may take several rounds.
+    watches: dict[tuple[str, str, int], TombstoneWatch] = field(default_factory=dict)
+    read_too_slowly: set[str] = field(default_factory=set)
 
     async def make(self) -> Created:
         """If partitions fail, continue without them, as after an interruption."""
@@ -231,7 +235,7 @@ class _Backup:
             return hidden
 
     async def _attempt(self) -> Created | None:
-        """None: the backup needs a later end, because compaction may have overtaken it."""
+        """None: the backup needs another round, because compaction may have overtaken it."""
         client, timeout, clock = self.client, self.timeout, self.client._cluster.clock
         earlier = await self._find_earlier()
         last = earlier.last
@@ -257,9 +261,17 @@ class _Backup:
         if groups.why_incomplete and last is not None:
             groups = with_earlier_groups(groups, last, made.ids)
         writer = DataWriter(self.store, earlier.next_file, self.file_bytes)
+        for name, watch in made.new_watches().items():
+            self.watches.setdefault(made.topic(name), watch)
         overtaken = await self._copy(made, writer)
         if overtaken and self._may_go_on():
             self.just_read = {made.topic(name) for name in made.ids}
+            return None
+        may_revive = await self._find_reviving(made)
+        if may_revive - self.read_too_slowly and self._may_go_on():
+            # The next round finds these copies too old. Each topic gets one more try.
+            self.read_too_slowly |= may_revive
+            self.just_read = {made.topic(name) for name in made.ids.keys() - may_revive}
             return None
         held_back = made.end_early()
         await carry_over(made, earlier.inventory, writer)
@@ -293,7 +305,8 @@ class _Backup:
             is_checked=True,
             left_out=tuple(left_out),
             may_be_split=bool(instant.why_split or held_back),
-            may_lack_keys=bool(overtaken),
+            may_lack_keys=bool(overtaken or may_revive),
+            may_revive=tuple(sorted(may_revive)),
             revision=revision,
             last_checked=self.last_checked or 0,
             whole_from=tuple((*tp, offset) for tp, offset in self.whole_from.items()),
@@ -316,6 +329,34 @@ class _Backup:
     def _may_go_on(self) -> bool:
         # With unavailable partitions, the backup is incomplete anyway.
         return self.rounds < _ROUNDS_MAX and not self.unavailable
+
+    async def _find_reviving(self, made: Copying) -> set[str]:
+        """Return the topics whose copies may lack tombstones."""
+        cluster, counts = self.client._cluster, Counter[TopicPartition]()
+        watches = {name: one for name in made.ids if (one := self.watches.get(made.topic(name)))}
+        wanted = {
+            tp: offsets
+            for watch in watches.values()
+            for tp, offsets in watch.to_count().items()
+            if tp not in self.unavailable
+        }
+
+        async def count(tp: TopicPartition, _start: int, seen: Seen) -> None:
+            counts[tp] += record_count(seen)
+            size = sum(map(len, seen.buffers))
+            await asyncio.sleep(self.pace.pause(cluster.clock.monotonic(), size))
+
+        if wanted:
+            made.gone |= await read_partitions(
+                cluster,
+                wanted,
+                made.ids,
+                seen_by_readers,
+                count,
+                timeout=self.timeout,
+                failures=self.failures,
+            )
+        return {name for name, watch in watches.items() if watch.may_revive(counts)} - made.gone
 
     async def _copy(self, made: Copying, writer: DataWriter) -> set[str]:
         """Copy what is wanted, and return the topics in which compaction may have overtaken that.
@@ -362,7 +403,7 @@ class _Backup:
         doubts: Doubts,
     ) -> set[TopicPartition]:
         """Copy these offsets, and return the compacted partitions that lacked some of them."""
-        compacted, with_gaps = made.compacted(), set[TopicPartition]()
+        with_gaps = set[TopicPartition]()
         cluster, progress = self.client._cluster, self.progress
 
         async def take(tp: TopicPartition, start: int, seen: Seen) -> None:
@@ -375,7 +416,8 @@ class _Backup:
             topic, size = made.topic(tp.topic), sum(map(len, seen.buffers))
             await writer.add(topic, tp.partition, start, seen.next_offset, seen.buffers)
             made.on_read(tp, seen.next_offset)
-            if tp.topic in compacted:
+            if watch := self.watches.get(topic):
+                watch.on_read(tp, start, seen, cluster.clock.wall_ms())
                 self.whole_from[tp] = max(self.whole_from.get(tp, start), seen.gaps_end)
                 with_gaps.update([tp] if seen.gaps_end else ())
             progress.offsets_done += seen.next_offset - start

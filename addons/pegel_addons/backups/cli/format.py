@@ -47,6 +47,7 @@ _ADDITIONS = (
     "revision",
     "last_checked",
     "whole_from",
+    "may_revive",
 )
 # The time at which a partition counts as complete if some of its stored records were lost. It is so
 # long ago that no backup of a compacted topic builds on the rest.
@@ -209,6 +210,7 @@ class Moment:
     ``may_be_split``: transactions may be included in part. ``revision``: that of shared state.
     ``may_lack_keys``: compaction may have replaced records with later ones before they were copied.
     ``whole_from`` has, for compacted partitions, an offset from which nothing was compacted.
+    ``may_revive``: topics of which it may lack tombstones. ``may_lack_keys`` is then set too.
     """
 
     cluster_id: str
@@ -233,6 +235,7 @@ class Moment:
     revision: int = 0
     last_checked: int = 0
     whole_from: tuple[tuple[str, int, int], ...] = ()
+    may_revive: tuple[str, ...] = ()
 
     @property
     def is_complete(self) -> bool:
@@ -317,6 +320,7 @@ def decode_moment(data: bytes, path: str) -> Moment:
         content["marks"] = tuple((t, p, Mark(*mark)) for t, p, mark in content.get("marks", ()))
         for name in ("behind", "left_out", "whole_from"):
             content[name] = tuple(map(tuple, content.get(name, ())))
+        content["may_revive"] = tuple(content.get("may_revive", ()))
         return Moment(**content)
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         raise _unreadable(path, error) from None

@@ -25,6 +25,7 @@ from pegel_addons.backups.cli.choice import (
 from pegel_addons.backups.cli.contents import data_files, moments
 from pegel_addons.backups.cli.format import BackupError, Moment, TopicBackup, time_text
 from pegel_addons.backups.cli.inventory import Inventory
+from pegel_addons.backups.cli.plan import some
 from pegel_addons.backups.cli.reach import OutOfReachError
 from pegel_addons.backups.cli.small_pieces import SmallPieces
 from pegel_addons.backups.cli.stored import StoredPartition, batches_of
@@ -57,6 +58,8 @@ def find_topics(
             f"the backups do not reach {time_text(until_ms)}, so nothing was written. The last one "
             f"is --until {time_text(choice.moment.taken_ms)}: restore that, or back up again first"
         )
+    if not is_named:
+        _require_tombstones(store, choice, only)
     files, inventory = data_files(store), Inventory(store)
     sound = filter(inventory.is_sound, files)
     # The next backup could add less than a second, so what it lacks must not block this one.
@@ -265,6 +268,20 @@ def _require_records(store: Store, last: Moment) -> None:
             f"the last backup, of {time_text(last.taken_ms)}, has no records: choose one with "
             f"--until, such as the last that has some, {time_text(earlier.taken_ms)}"
         )
+
+
+def _require_tombstones(store: Store, choice: Choice, only: Collection[str]) -> None:
+    """A backup that may revive keys can be the only one, so its own time still restores it."""
+    wanted = {chosen.topic.name for chosen in _wanted(choice, only)}
+    for moment in filter(None, (choice.moment, choice.after)):
+        if names := sorted(wanted.intersection(moment.may_revive)):
+            sound = _newest(store, lambda one: wanted.isdisjoint(one.may_revive))
+            raise BackupError(
+                f"the backup of {time_text(moment.taken_ms)} may have missed tombstones of "
+                f"{some(names)}, which would revive deleted keys, so nothing was written. "
+                + (f"The last sound one is --until {time_text(sound.taken_ms)}. " if sound else "")
+                + f"To accept such keys, give --until {time_text(moment.taken_ms)}"
+            )
 
 
 def _has_records(moment: Moment) -> bool:

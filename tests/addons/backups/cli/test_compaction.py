@@ -1,4 +1,4 @@
-"""Compaction during a backup must not remove a key from it."""
+"""Compaction during a backup must not remove a key from it, or revive one."""
 
 from __future__ import annotations
 
@@ -9,7 +9,9 @@ from random import Random
 import pytest
 
 import pegel
+from pegel.cluster import stored_batches
 from pegel_addons.backups.cli import create
+from pegel_addons.backups.cli.format import BackupError
 from pegel_addons.backups.cli.stores import DirectoryStore
 from tests.addons.backups.cli.cluster import back_up, new_cluster, records_of, restored
 
@@ -42,6 +44,36 @@ class Table:
         while any(one.offset == old for one in (await records_of(self.client))["t-0"][2:]):
             await asyncio.sleep(0.01)
             await self.write(b"starts a segment %d" % len(self.keys))
+
+    async def offsets(self) -> set[int]:
+        return {one.offset for one in (await records_of(self.client))["t-0"][2:]}
+
+    async def delete(self, key: bytes) -> None:
+        """Write a tombstone, and wait until compaction has removed that too."""
+        tombstone = len(self.keys)
+        await self.client.send("t", None, key=key)
+        self.keys.append(key)
+        while tombstone in await self.offsets():
+            await asyncio.sleep(0.01)
+            await self.write(b"starts a segment %d" % len(self.keys))
+
+    def delete_copied(self, monkeypatch: pytest.MonkeyPatch, keys: list[bytes]) -> None:
+        """Delete one of the keys each time that the backup has copied the log from its start.
+
+        The rest of the log has a gap by then, so the backup moves its end beyond the tombstone.
+        """
+        read = create._Backup._read
+
+        async def slowly(backup, made, writer, wanted, doubts):
+            (start, end), tp = wanted["t", 0], pegel.TopicPartition("t", 0)
+            if start or not keys:
+                return await read(backup, made, writer, wanted, doubts)
+            await read(backup, made, writer, {tp: (0, end - 1)}, doubts)
+            await self.delete(keys.pop())
+            await self.replace(end - 1, end)
+            return await read(backup, made, writer, {tp: (end - 1, end)}, doubts)
+
+        monkeypatch.setattr(create._Backup, "_read", slowly)
 
     def overtake(self, monkeypatch: pytest.MonkeyPatch, times: int) -> None:
         """So many times, replace a record that the backup is about to read."""
@@ -92,4 +124,44 @@ async def test_earlier_compaction_is_harmless(
         table = Table(client, 0)
         await table.fill()
         await table.replace(0, 5)
+        assert (await back_up(client, tmp_path)).moment.is_complete
+
+
+async def _hasty_table(client: pegel.AsyncClient) -> Table:
+    table = Table(client, 0)
+    await table.fill()
+    await client.admin.alter_config("topic", "t", {"delete.retention.ms": "0"})
+    return table
+
+
+async def _restored_keys(path: Path, **options) -> set[bytes]:
+    return {one.key for one in (await restored(DirectoryStore(str(path)), **options))["t-0"][2:]}
+
+
+async def test_a_topic_is_copied_again_if_a_tombstone_may_be_missed(tmp_path, monkeypatch) -> None:
+    async with new_cluster(log_cleaner_backoff_ms=10) as client:
+        (await _hasty_table(client)).delete_copied(monkeypatch, [b"0"])
+        assert (await back_up(client, tmp_path)).moment.is_complete
+    assert await _restored_keys(tmp_path) & {b"0", b"1"} == {b"1"}
+
+
+async def test_a_backup_that_misses_tombstones_twice_is_restored_only_by_its_time(
+    tmp_path, monkeypatch
+) -> None:
+    async with new_cluster(log_cleaner_backoff_ms=10) as client:
+        (await _hasty_table(client)).delete_copied(monkeypatch, [b"1", b"0"])
+        moment = (await back_up(client, tmp_path)).moment
+        assert (moment.may_revive, moment.is_complete) == (("t",), False)
+        with pytest.raises(BackupError, match="may have missed tombstones of t"):
+            await _restored_keys(tmp_path)
+        assert b"1" in await _restored_keys(tmp_path, until_ms=moment.taken_ms)
+        assert "missed tombstones" in (await back_up(client, tmp_path)).again["t"]
+    assert await _restored_keys(tmp_path) & {b"0", b"1", b"2"} == {b"2"}
+
+
+async def test_slow_reading_alone_is_harmless(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(create, "_ROUNDS_MAX", 1)
+    monkeypatch.setattr(stored_batches, "_PARTITION_BYTES", 1)
+    async with new_cluster(log_cleaner_backoff_ms=10) as client:
+        await (await _hasty_table(client)).delete(b"2")
         assert (await back_up(client, tmp_path)).moment.is_complete
