@@ -128,6 +128,8 @@ async def test_previews_name_the_effective_values_and_the_records_that_go() -> N
             ("alter t --set retention.bytes=0 --dry-run", b"", ["up to 3 records"]),
             ("delete t --dry-run", b"", ["up to 3 records"]),
             ("create new --dry-run", b"", ["1 replica", "retention.ms=604800000 (default)"]),
+            ("delete t --dry-run --json", b"", ['"expired": 3']),
+            ("create new --dry-run --json", b"", ["retention.ms=604800000 (default)"]),
             ("apply -", file, ["retention.bytes -1 (default) -> 0", "deletes up to 3 records"]),
         ):
             told = (await run(f"topics {command}", stdin=stdin)).out

@@ -14,6 +14,7 @@ from pegel_tools.cli.shared.output import echo, print_json
 
 if TYPE_CHECKING:
     from pegel.client import AsyncClient
+    from pegel_tools.dry_run.topic_changes import Loss
 
 _AT_ONCE = 100
 # A name, and why it was not deleted.
@@ -50,7 +51,7 @@ async def report_deletions(
     as_json: bool,
     client: AsyncClient | None = None,
     execute: bool = True,
-    details: Mapping[str, str] = MappingProxyType({}),
+    losses: Mapping[str, Loss] = MappingProxyType({}),
     absent: tuple[type[Exception], ...] = (),
 ) -> None:
     """Report each deletion, and each error; exits with code 1 if there was one.
@@ -58,7 +59,7 @@ async def report_deletions(
     Args:
         client: looks for the near name, if the first error is about a missing topic or group.
         execute: False for a preview, in which the names were only checked.
-        details: what follows each name in the report.
+        losses: in a preview, the records that would go with each name.
         absent: errors that mean that there is nothing to delete, and are no failure.
     """
     from pegel.errors import AuthenticationError, BrokerError, NoControllerError
@@ -83,9 +84,12 @@ async def report_deletions(
             continue
         deleted.append(name)
         if not as_json:
-            echo(f"{'deleted' if execute else 'would delete'} {kind} {name}{details.get(name, '')}")
+            loss = f" with {losses[name]}" if name in losses else ""
+            echo(f"{'deleted' if execute else 'would delete'} {kind} {name}{loss}")
     if as_json:
-        preview = {"deleted": [], "executed": False, "would_delete": deleted}
+        preview: dict[str, object] = {"deleted": [], "executed": False, "would_delete": deleted}
+        if losses:
+            preview["deletes"] = {name: loss._asdict() for name, loss in losses.items()}
         print_json({"deleted": deleted, "executed": True} if execute else preview)
     elif deleted and not execute:
         echo("nothing was changed; run it with --execute to do it")

@@ -118,7 +118,9 @@ def _report_creation(
 
     name, is_new = outcome.name, outcome.error is None
     if as_json:
-        preview = {"created": False, "executed": False, "would_create": is_new}
+        preview: dict[str, object] = {"created": False, "executed": False, "would_create": is_new}
+        if is_new:
+            preview["effective"] = new_topic_text(outcome, settings)
         print_json(
             {"topic": name, **({"created": is_new, "executed": True} if execute else preview)}
         )

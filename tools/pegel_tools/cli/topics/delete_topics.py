@@ -22,6 +22,7 @@ from pegel_tools.cli.shared.vocabulary import (
 if TYPE_CHECKING:
     from pegel.admin.admin import Admin
     from pegel.client import AsyncClient
+    from pegel_tools.dry_run.topic_changes import Loss
 
 
 @click.command()
@@ -50,7 +51,7 @@ async def delete(
     from pegel_tools.dry_run.topic_changes import check_deletions_enabled
     from pegel_tools.many_topics import ManyTopics
 
-    counts: dict[str, str] = {}
+    counts: dict[str, Loss] = {}
     if execute is None:
         execute = not any(map(is_pattern, names))
     async with connect(bootstrap, timeout) as client:
@@ -70,7 +71,7 @@ async def delete(
             as_json=as_json,
             client=client,
             execute=execute,
-            details=counts,
+            losses=counts,
             absent=(TopicNotFoundError,) if if_exists else (),
         )
 
@@ -86,11 +87,11 @@ async def _warn_of_rights(client: AsyncClient, names: list[str], timeout: float)
         echo(f"pegel: this will fail unless you have Delete on the cluster: {error}", err=True)
 
 
-async def _check_topic(admin: Admin, counts: dict[str, str], name: str, *, timeout: float) -> None:
+async def _check_topic(admin: Admin, counts: dict[str, Loss], name: str, *, timeout: float) -> None:
     """Note in ``counts`` how many records would be deleted with the topic."""
     from pegel_tools.dry_run.topic_changes import Loss, check_deletable, offset_count
 
     topic = await admin.describe_topic(name, offsets=True, timeout=timeout)
     check_deletable(topic)
     is_partial = any(p.leader < 0 for p in topic.partitions)
-    counts[name] = f" with {Loss(offset_count(topic.partitions), is_partial=is_partial)}"
+    counts[name] = Loss(offset_count(topic.partitions), is_partial=is_partial)
