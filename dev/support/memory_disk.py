@@ -316,6 +316,9 @@ class MemoryDisk:
             node.identity = f"{self._identities:08d}"
         return node.identity
 
+    def has_lasting_inodes(self, path: str) -> bool:
+        return True
+
     def mount_id(self, path: str) -> str:
         return str(self.mounts)
 

@@ -53,6 +53,7 @@ async def alter_reassignments(
         message.timeout_ms,
         cordoned=message.cordoned_broker_id,
         keeps_defaults=message.keeps_defaults,
+        chooses_replicas=message.chooses_replicas,
     )
     answer = await ask(
         request, "alter_reassignments", asked, message.timeout_ms, AlterReassignmentsResponse

@@ -568,14 +568,16 @@ class Admin:
         targets: Mapping[TopicPartition, Sequence[int] | None],
         *,
         allow_replication_change: bool = True,
-        keep_defaults: bool = False,
+        keep_defaults: bool | None = None,
         timeout: float | None = None,
     ) -> list[ReassignmentResult]:
         """Move partitions to other replicas, preferred leader first; ``None`` cancels a move.
 
         Each partition succeeds or fails independently; reassignments continue after this returns.
-        A topic whose number of replicas changes keeps that number. With ``keep_defaults``, a number
-        that nobody has chosen goes on following the cluster's brokers.
+
+        Args:
+            keep_defaults: whether a default number of replicas goes on following the cluster's
+                brokers. Without this argument, it does so unless the targets change the number.
 
         Raises:
             BrokerError: the request as a whole was rejected.

@@ -96,6 +96,9 @@ class BreakableDisk:
     def identity(self, path: str) -> str:
         return self._disk.identity(path)
 
+    def has_lasting_inodes(self, path: str) -> bool:
+        return self._disk.has_lasting_inodes(path)
+
     def mount_id(self, path: str) -> str:
         return self._disk.mount_id(path)
 

@@ -394,8 +394,7 @@ class Controller:
             records.append(cordon(broker.node_id, broker.incarnation))
             self.proposed.apply(records)
         moves, response = reassignment.alter_all(self.proposed, self.handovers, request)
-        is_choice = not request.keeps_defaults
-        records += moves + growth.on_requested(self.proposed, before, moves, is_choice=is_choice)
+        records += moves + growth.on_requested(self.proposed, before, request, moves)
         return self._moved(records, response)
 
     # -- topics and configs

@@ -35,7 +35,9 @@ from pegel_controller.metadata.replication_defaults import (
     NO_MINIMUM,
     REPLICAS_NOTE,
     declared_by,
+    has_default_minimum,
 )
+from pegel_controller.rpc.reassignment_messages import AlterReassignmentsRequest
 
 # Seconds between two plans while replicas are being added. Most of these partitions are nearly
 # empty, so they are copied at once.
@@ -99,11 +101,30 @@ def _follows(image: MetadataImage, topic: str) -> bool:
 
 
 def shrinkable_topics(proposed: ProposedState) -> list[str]:
-    """Return the topics that may lose a replica if too few brokers remain."""
+    """Return the topics that may lose a replica if too few brokers remain.
+
+    A topic keeps as many replicas as a minimum that somebody has chosen for it.
+    """
     image, defaults = proposed.image, Defaults.of(proposed)
-    following = [name for name in image.topics_by_name if _follows(image, name)]
     may_shrink = {name: defaults.may_shrink(name) for name in ("", *INTERNAL_SETTINGS)}
-    return [name for name in following if may_shrink.get(name, may_shrink[""])]
+    return [
+        name
+        for name, topic in image.topics_by_name.items()
+        if _follows(image, name) and may_shrink.get(name, may_shrink[""])
+        for minimum in [_chosen_minimum(image, defaults, name)]
+        if minimum == 1 or any(len(p.target) > minimum for p in topic.partitions)
+    ]
+
+
+def _chosen_minimum(image: MetadataImage, defaults: Defaults, topic: str) -> int:
+    """Return the topic's min.insync.replicas, unless that would fall with its replicas."""
+    own = configs_of(image, topic)
+    setting = INTERNAL_SETTINGS[topic][1] if topic in INTERNAL_SETTINGS else None
+    if setting and own.get(MINIMUM_NOTE) != CHOSEN:
+        return defaults.configured(setting) or defaults.cluster_minimum
+    if has_default_minimum(own):
+        return defaults.cluster_minimum
+    return int(own.get(MIN_ISR, defaults.cluster_minimum))
 
 
 def _drop_unregistered(proposed: ProposedState, handovers: Handovers) -> list[Record]:
@@ -117,12 +138,14 @@ def _drop_unregistered(proposed: ProposedState, handovers: Handovers) -> list[Re
     if not keys:
         return []
     shrinkable, remaining = set(shrinkable_topics(proposed)), set(proposed.members)
+    defaults = Defaults.of(proposed)
     records: list[Record] = []
     for key in keys:
-        old = proposed.partition(key)
+        old, name = proposed.partition(key), image.topics_by_id[key[0]].name
         target = tuple(replica for replica in old.target if replica in image.brokers)
         if (
-            image.topics_by_id[key[0]].name in shrinkable
+            name in shrinkable
+            and len(target) >= _chosen_minimum(image, defaults, name)
             and remaining.issubset(target)
             and old.leader in target
             and target != old.target
@@ -198,17 +221,21 @@ def _note_resized(
 
 
 def on_requested(
-    proposed: ProposedState, before: MetadataImage, changes: Iterable[Record], *, is_choice: bool
+    proposed: ProposedState,
+    before: MetadataImage,
+    request: AlterReassignmentsRequest,
+    changes: Iterable[Record],
 ) -> list[Record]:
-    """Note the topics to which an operator's ``changes`` give another number of replicas.
+    """Note the topics whose number of replicas an operator has chosen with this request.
 
-    If the request ``is_choice``, that number stays from now on.
+    Unless the request says otherwise, those are the topics whose number its ``changes`` alter.
     """
-    if not is_choice:
+    if request.keeps_defaults:
         return _note_resized(proposed, before, changes)
+    named = dict.fromkeys(p.topic for p in request.partitions if p.topic in before.topics_by_name)
     notes: list[Record] = [
         _note(name, CHOSEN if name in INTERNAL_SETTINGS else None)
-        for name in _resized(before, changes)
+        for name in (named if request.chooses_replicas else _resized(before, changes))
         if _follows(before, name)
     ]
     proposed.apply(notes)

@@ -55,7 +55,10 @@ class SyncedEnd:
     def is_copy(self) -> bool:
         """Whether this file is a copy: its identity differs from the one stored in the note."""
         identity = self._payload()[_POSITION.size :].decode(errors="replace")
-        return bool(identity) and is_copy(identity, self._disk.identity(self.path))
+        disk, path = self._disk, self.path
+        return bool(identity) and is_copy(
+            identity, disk.identity(path), inodes_last=disk.has_lasting_inodes(path)
+        )
 
     def begin(self, end: Position) -> bool:
         """Note that the node runs. Return whether the log is a copy that is yet to be accepted."""

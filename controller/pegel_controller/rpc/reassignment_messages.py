@@ -20,6 +20,7 @@ class AlterReassignmentsRequest(Change):
     """`cordoned`: a broker that gets no further replicas, or -1.
 
     `keeps_defaults`: the request chooses no topic's number of replicas, even if it changes one.
+    `chooses_replicas`: it chooses that of each of its topics, even if it changes none.
     """
 
     partitions: tuple[ReassignablePartition, ...]
@@ -28,6 +29,7 @@ class AlterReassignmentsRequest(Change):
     request_id: bytes = b""
     cordoned: int = -1
     keeps_defaults: bool = False
+    chooses_replicas: bool = False
 
 
 @dataclass(frozen=True, slots=True)

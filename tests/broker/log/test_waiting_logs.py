@@ -21,7 +21,7 @@ async def write(log, count, size, epoch=0):
         await settle(log)
 
 
-async def after_power_cut(*, room=ROOM, loses=(REPLAY_ROOM_FILE, RESERVED_SPACE_FILE)):
+async def after_power_cut(*, room=ROOM, loses=(REPLAY_ROOM_FILE, RESERVED_SPACE_FILE), intact=()):
     """Return a host whose journal has the only copy of two logs, and their contents."""
     harness = Harness()
     manager = await harness.manager()
@@ -29,6 +29,9 @@ async def after_power_cut(*, room=ROOM, loses=(REPLAY_ROOM_FILE, RESERVED_SPACE_
     await write(logs[LARGE], 10, 50_000)
     await write(logs[SMALL], 3, 100)
     contents = [await read_all(log) for log in logs]
+    for number in intact:
+        logs[number].segments[0].sync(harness.disk)
+        harness.disk.sync_directory(logs[number].folder)
     harness.lose_power()
     for name in loses:
         with suppress(FileNotFoundError):
@@ -70,6 +73,13 @@ async def test_a_log_waits_for_room_while_the_others_work():
     assert not traces(harness)
     await write(manager.get("t", LARGE), 1, 100)
     assert traces(harness), "the journal is in use again"
+
+
+async def test_a_log_whose_segment_has_everything_needs_no_room():
+    harness, contents = await after_power_cut(room=20_000, intact=[SMALL])
+    large, small = (await harness.manager(page_cache_lost=True)).logs()
+    assert large.offline
+    assert await read_all(small) == contents[SMALL]
 
 
 @pytest.mark.parametrize("end", ["stop", "kill", "power cut"])

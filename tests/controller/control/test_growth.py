@@ -7,7 +7,10 @@ from pegel_controller.config.resolution import describe_broker_config
 from pegel_controller.control.growth import shrinkable_topics
 from pegel_controller.metadata.records import Capacity
 from pegel_controller.rpc import messages as m
-from pegel_controller.rpc.reassignment_messages import AlterReassignmentsRequest
+from pegel_controller.rpc.reassignment_messages import (
+    AlterReassignmentsRequest,
+    ReassignablePartition,
+)
 from tests.controller.control.harness import Harness, take_over
 
 OFFSETS, TRANSACTIONS = "__consumer_offsets", "__transaction_state"
@@ -223,6 +226,19 @@ def test_a_chosen_minimum_stays_when_the_replicas_shrink(three, topic):
     three.configure("min.insync.replicas", "2", topic)
     drain(three, 1)
     assert shape(three, topic) == (2, 2)
+    assert topic not in shrinkable_topics(three.controller.proposed)
+    three.kill(2)
+    unregister(three, 2)
+    settle(three)
+    assert shape(three, topic) == (2, 2), "acks=all must not be content with one copy"
+
+
+def test_an_operator_can_choose_the_present_number(three):
+    same = ReassignablePartition("t", 0, three.partition().replicas)
+    for chooses in False, True:
+        request = AlterReassignmentsRequest((same,), chooses_replicas=chooses)
+        three.commit(three.controller.alter_reassignments(three.now, request))
+        assert ("t" in shrinkable_topics(three.controller.proposed)) is not chooses
 
 
 def test_an_outdated_plan_of_a_rebalance_chooses_no_number(three):

@@ -106,7 +106,13 @@ def _drained(brokers, *replicas, may_shrink=True):
 def test_a_default_number_shrinks_only_if_no_broker_is_left_for_the_replica(down):
     assert _drained(brokers(*down), (1, 2, 3), (1, 2)) == [[2, 3], [2, 3]]
     assert _drained([*brokers(*down), BrokerLoad(4)], (1, 2, 3)) == [[2, 3, 4]]
-    assert _drained([*brokers(*down), BrokerLoad(4, is_cordoned=True)], (1, 2, 3)) == [[2, 3]]
+
+
+@pytest.mark.parametrize("live", [True, False])
+def test_nothing_shrinks_beside_another_drained_broker(live):
+    known = [BrokerLoad(1), BrokerLoad(2), BrokerLoad(3, live=live, is_cordoned=True)]
+    with pytest.raises(PlanError, match="restart or remove the drained broker 3"):
+        _drained(known, (1, 2, 3), (1, 2))
 
 
 @pytest.mark.parametrize(

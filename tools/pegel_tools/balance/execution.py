@@ -115,6 +115,11 @@ async def _placement(admin: Admin, timeout: float) -> PlacementDescription:
     return PlacementDescription()
 
 
+async def cordoned_brokers(admin: Admin, timeout: float) -> frozenset[int]:
+    """Return the brokers that a new topic cannot count on, because they are being drained."""
+    return (await _placement(admin, timeout)).cordoned
+
+
 async def plan_drain(
     client: AsyncClient, node: int, timeout: float, *, cordons: bool
 ) -> tuple[Cluster, Plan, frozenset[TopicPartition]]:

@@ -76,7 +76,7 @@ def plan(
         for giver in [b for b in p.replicas if b in gone and _can_shrink(brokers, p, gone)]:
             state.drop(number, giver)
             state.reasons[number] = [f"only {counted(len(state.staying), 'broker')} will be left"]
-    _check_room(state, gone, stuck, [b.node_id for b in brokers if b.live and b.is_cordoned])
+    _check_room(state, gone, stuck, [b.node_id for b in brokers if b.is_cordoned])
     _evacuate(state, gone, stuck)
     # An exchange may make others possible, so repeat until nothing changes.
     moved = -1
@@ -111,14 +111,13 @@ def beyond_repair(
 def _can_shrink(brokers: Sequence[BrokerLoad], p: PartitionLoad, leaving: set[int]) -> bool:
     """Whether the partition does without its replicas on the ``leaving`` brokers.
 
-    Every other broker must have a replica already. Those brokers must be live, because the move
-    could not finish otherwise.
+    Every other broker must have a replica already, and must be live, because the move could not
+    finish otherwise. Nothing shrinks beside another cordoned broker, which may yet be used again.
     """
     if not p.may_shrink or not p.has_leader or len(p.replicas) < 2:
         return False
-    others = (b for b in brokers if b.node_id not in leaving and not b.is_cordoned)
-    has_replica = [b.live and b.node_id in p.replicas for b in others]
-    return bool(has_replica) and all(has_replica)
+    others = (b for b in brokers if b.node_id not in leaving)
+    return all(b.live and not b.is_cordoned and b.node_id in p.replicas for b in others)
 
 
 def _check_room(
@@ -140,7 +139,9 @@ def _check_room(
         who = ", ".join(map(str, sorted(leaving)))
         others = f" ({len(cramped)} such topics)" if len(cramped) > 1 else ""
         idle = [broker for broker in cordoned if broker not in leaving]
-        remedy = f"restart the drained broker {idle[0]}" if idle else "start another broker"
+        remedy = (
+            f"restart or remove the drained broker {idle[0]}" if idle else "start another broker"
+        )
         raise PlanError(
             f"broker {who} cannot be emptied: {topic!r} has {counted(factor, 'replica')}{others}, "
             f"and only {counted(left, 'live broker')} would be left; {remedy} "

@@ -26,6 +26,7 @@ from pegel_addons.backups.cli import snapshot
 from pegel_addons.backups.cli.format import Moment
 from pegel_addons.backups.cli.plan import ExistingGroup, ExistingTopic, Plan, Survey, TopicPlan
 from pegel_addons.backups.cli.shared_state import is_offered, values_of
+from pegel_tools.balance.execution import cordoned_brokers
 from pegel_tools.copying.asking import each
 from pegel_tools.copying.settings import FENCING_LOCK, difference
 
@@ -56,7 +57,7 @@ async def survey_cluster(
     ]
     values = await values_of(client, timeout) if is_whole and moment.shared_state else ()
     return Survey(
-        len(cluster.brokers),
+        len(cluster.brokers) - len(await cordoned_brokers(client.admin, timeout)),
         same_offsets,
         can_fence=has_locks and bool(names) and await _may_alter(client, names[0], timeout),
         defaults=defaults,

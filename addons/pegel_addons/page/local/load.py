@@ -20,6 +20,7 @@ from pegel.runtime import Clock
 from pegel.runtime.scheduling.timeouts import end_tasks, time_limit
 from pegel.text.parsing.ack_modes import parse_acks
 from pegel.types import TopicPartition
+from pegel_tools.balance.execution import cordoned_brokers
 
 TOPIC = "try-it"
 PARTITION = TopicPartition(TOPIC, 0)
@@ -102,8 +103,10 @@ class ProbeLoad:
         until = self._clock.monotonic() + _STARTING_SECONDS
         while True:
             cluster = await client.admin.describe_cluster(timeout=_TIMEOUT)
-            live = [b.node_id for b in cluster.brokers if not b.fenced]
-            if len(live) >= min(3, len(cluster.brokers)) or self._clock.monotonic() > until:
+            cordoned = await cordoned_brokers(client.admin, _TIMEOUT)
+            staying = [b for b in cluster.brokers if b.node_id not in cordoned]
+            live = [b.node_id for b in staying if not b.fenced]
+            if len(live) >= min(3, len(staying)) or self._clock.monotonic() > until:
                 return live
             await asyncio.sleep(_STARTING_SECONDS / 20)
 

@@ -13,6 +13,7 @@ from uuid import UUID
 
 from pegel.protocol.record_batch.batch import read_header
 from pegel.runtime.disks.disk import Disk, File
+from pegel.runtime.scheduling.callbacks import ignore
 from pegel_broker.log.checkpoint_files import JOURNAL_FILES, UNREPLAYED_FILE
 from pegel_broker.log.journal import format as journal_format
 from pegel_broker.log.journal.files import is_marked, laps_of_files
@@ -39,6 +40,7 @@ class JournaledBatches:
     Attributes:
         was_kept: see ``keep``.
         report: takes the finding that batches could not be replayed.
+        check_room: gets the number of bytes before they are appended, and may raise OSError.
     """
 
     folder: str
@@ -46,11 +48,7 @@ class JournaledBatches:
     stretches: Sequence[Stretch]
     was_kept: bool
     report: Callable[[str], None]
-
-    @property
-    def size(self) -> int:
-        """The most bytes that the replay appends."""
-        return sum(len(stretch.batches) for stretch in self.stretches)
+    check_room: Callable[[int], None] = ignore
 
     def reach(self, end: int) -> int:
         """Return the offset up to which the batches can continue a log that ends at ``end``."""
@@ -64,7 +62,7 @@ class JournaledBatches:
         for stretch in self.stretches:
             if stretch.start_offset <= end < stretch.end_offset:
                 with closing(disk.open(segment_path, create=True)) as file:
-                    if _continue(file, end, stretch):
+                    if _continue(file, end, stretch, self.check_room):
                         end = stretch.end_offset
         if any(stretch.end_offset > end for stretch in self.stretches):
             self.report(f"{self.folder}: the journal has batches that do not continue offset {end}")
@@ -88,7 +86,7 @@ class JournaledBatches:
             disk.sync_directory(self.folder)
 
 
-def _continue(segment: File, end: int, stretch: Stretch) -> bool:
+def _continue(segment: File, end: int, stretch: Stretch, check_room: Callable[[int], None]) -> bool:
     """Append the batches from ``end`` on, unless the segment ends with another history."""
     batches, previous, position = memoryview(stretch.batches), 0, 0
     while (header := read_header(batches, position)).next_offset <= end:
@@ -96,6 +94,7 @@ def _continue(segment: File, end: int, stretch: Stretch) -> bool:
     last, size = batches[previous:position], segment.size()
     if size and last and segment.read(max(0, size - len(last)), len(last)) != last:
         return False
+    check_room(len(batches) - position)
     try:
         segment.append([batches[position:]])
     except OSError:

@@ -41,7 +41,9 @@ def read_origin(disk: Disk, path: str) -> Origin:
     if data is None:
         return Origin(is_copy=False, copy_id="", is_noted=False)
     identity, _, copy_id = data.decode(errors="replace").strip().partition(" ")
-    return Origin(is_copy(identity, disk.identity(f"{path}/{META_PROPERTIES_FILE}")), copy_id)
+    file = f"{path}/{META_PROPERTIES_FILE}"
+    inodes_last = disk.has_lasting_inodes(file)
+    return Origin(is_copy(identity, disk.identity(file), inodes_last=inodes_last), copy_id)
 
 
 def write_origin(disk: Disk, path: str, copy_id: str) -> None:

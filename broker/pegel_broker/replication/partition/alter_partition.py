@@ -139,7 +139,9 @@ class AlterPartitionManager:
             self._consider_if_waiting(replica)
 
     def _consider_joining(self) -> None:
-        for replica in self._joining:
+        """End the waits that are over. The task may be busy with a request that has no answer."""
+        for replica in list(self._joining):
+            self._guard(replica, self._await_joining)
             self.consider(replica)
 
     def _consider_if_waiting(self, replica: LocalReplica) -> None:
@@ -284,6 +286,10 @@ class AlterPartitionManager:
     def _review(self, replica: LocalReplica) -> tuple[LocalReplica, AlterPartitionItem] | None:
         """Propose the ISR that is due, and decide which other followers writes wait for."""
         proposal = self._propose(replica)
+        self._await_joining(replica)
+        return proposal
+
+    def _await_joining(self, replica: LocalReplica) -> None:
         core, now, end = replica.core, self._clock.monotonic(), replica.log.log_end_offset
         for follower in core.await_joining(now, end, self._lag_time_max, self._links):
             self._links.on_join_failed(follower, now)
@@ -296,7 +302,6 @@ class AlterPartitionManager:
             self._joining.pop(replica, None)
         if was_waiting:
             replica.advance()
-        return proposal
 
     def _propose(self, replica: LocalReplica) -> tuple[LocalReplica, AlterPartitionItem] | None:
         state = replica.core.state

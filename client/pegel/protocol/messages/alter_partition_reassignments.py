@@ -24,10 +24,12 @@ class AlterPartitionReassignmentsRequest(Message):
     timeout_ms: int = int32("0+", 60000)
     allow_replication_factor_change: bool = boolean("1+", True)
     topics: list[ReassignableTopic] = array(ReassignableTopic, "0+")
-    # Only Pegel has these two. The broker gets no new replicas until it is restarted.
+    # Only Pegel has these three. The broker gets no new replicas until it is restarted.
     cordoned_broker_id: int = int32("0+", -1, tag=FIRST_OWN_TAG)
     # The request chooses no topic's number of replicas, even if it changes one.
     keeps_defaults: bool = boolean("0+", tag=FIRST_OWN_TAG + 1)
+    # It chooses that of each of its topics, even if it changes none.
+    chooses_replicas: bool = boolean("0+", tag=FIRST_OWN_TAG + 2)
 
 
 class ReassignablePartitionResponse(Struct):

@@ -5,7 +5,7 @@ new ones, such as those of a restored backup. Unlike the time of the last status
 time survives ``chown`` and ``chmod``. The same system call tells one mount from the next.
 
 Some file systems have no birth times, and some make their inode numbers up anew with each mount.
-Whatever a file system cannot give is 0 in the identity, and proves nothing.
+Whatever a file system cannot give proves nothing.
 """
 
 from __future__ import annotations
@@ -40,11 +40,15 @@ _IDENTITY = re.compile(r"[0-9]{1,20}--?[0-9]{1,30}")
 
 def file_identity(path: str) -> str:
     """Return a text with which ``is_copy`` can recognize this file later. Raises OSError."""
-    inode = os.stat(path).st_ino
-    return f"{0 if _file_system(path) in _WITHOUT_LASTING_INODES else inode}-{_birth_ns(path)}"
+    return f"{os.stat(path).st_ino}-{_birth_ns(path)}"
 
 
-def is_copy(noted: str, present: str) -> bool:
+def has_lasting_inodes(path: str) -> bool:
+    """Whether this file keeps its inode number from one mount to the next."""
+    return _file_system(path) not in _WITHOUT_LASTING_INODES
+
+
+def is_copy(noted: str, present: str, *, inodes_last: bool) -> bool:
     """Whether the identities prove that a file is no longer the one that was ``noted``.
 
     A note without an identity counts as proof, so an operator can empty it to declare a copy.
@@ -55,11 +59,9 @@ def is_copy(noted: str, present: str) -> bool:
     inode, birth = map(int, present.split("-", 1))
     if noted_birth and birth:
         return noted_birth != birth
-    if noted_inode and inode:
+    if inodes_last:
         return noted_inode != inode
-    # The file may be on another kind of file system now. Release 0.9.0 has noted every inode
-    # number, so a number alone does not show that.
-    return bool(inode) or bool(noted_inode and noted_birth)
+    return bool(noted_birth)  # Then the file has come from another kind of file system.
 
 
 def mount_id(path: str) -> str:

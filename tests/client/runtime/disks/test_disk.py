@@ -80,19 +80,18 @@ def test_a_missing_operation_is_no_failure(
 
 
 @pytest.mark.parametrize(
-    ("noted", "present", "expected"),
+    ("noted", "present", "inodes_last", "expected"),
     [
-        ("12-500", "12-500", False),
-        ("12-500", "12-900", True),  # a restored file with a reused inode number
-        ("12-500", "34-500", False),  # the numbers change with each mount
-        ("12-500", "12-0", False),  # the system call for birth times is blocked now
-        ("12-0", "34-0", True),
-        ("0-0", "0-0", False),
-        ("12-0", "0-0", False),  # noted by 0.9.0 on a file system that gives no evidence
-        ("12-500", "0-0", True),  # moved to such a file system
-        ("0-0", "12-500", True),  # and back
-        ("", "0-0", True),  # emptied by an operator
+        ("12-500", "12-500", True, False),
+        ("12-500", "12-900", True, True),  # a restored file with a reused inode number
+        ("12-500", "34-500", False, False),  # the numbers change with each mount
+        ("12-500", "12-0", True, False),  # the system call for birth times is blocked now
+        ("12-0", "34-0", True, True),
+        ("12-0", "34-0", False, False),  # the file system gives no evidence
+        ("12-500", "34-0", False, True),  # moved to such a file system
+        ("34-0", "12-500", True, True),  # and back
+        ("", "34-0", False, True),  # emptied by an operator
     ],
 )
-def test_a_file_is_a_copy_only_on_evidence(noted: str, present: str, expected: bool) -> None:
-    assert is_copy(noted, present) is expected
+def test_a_file_is_a_copy_only_on_evidence(noted, present, inodes_last, expected) -> None:
+    assert is_copy(noted, present, inodes_last=inodes_last) is expected

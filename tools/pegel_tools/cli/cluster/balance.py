@@ -223,8 +223,8 @@ def warn_of_fewer_replicas(planned: Plan) -> None:
         topics = counted(len({move.partition.topic for move in shrinking}), "topic")
         left = counted(min(len(move.after) for move in shrinking), "replica")
         echo(
-            f"pegel: this leaves {topics} with {left} and a default min.insync.replicas of 1, "
-            "until another broker joins",
+            f"pegel: this leaves {topics} with {left}, until another broker joins. A default "
+            "min.insync.replicas falls to 1, and one that you have set stays",
             err=True,
         )
 
@@ -265,6 +265,11 @@ async def change_replication(
     if planned.moves and not quiet:
         show_plan(planned, found, show_all=False, as_json=False)
     todo = found.with_moving(planned.moves, lambda move: move.partition.topic == topic)
+    first = next(p for p in found.partitions if p.partition.topic == topic)
+    if first.may_shrink and not planned.moves and not dry_run:
+        # The number was the default until now. This request moves nothing, but makes it a choice.
+        targets = {first.partition: first.replicas}
+        await client.admin.alter_reassignments(targets, keep_defaults=False, timeout=timeout)
     if todo and not dry_run:
         failed = await apply(
             client, todo, timeout, concurrent, limit, quiet=quiet, keep_defaults=False
