@@ -129,11 +129,11 @@ async def test_reporting_many_new_topics_does_not_block_the_event_loop(
     turns: list[int] = []
     honest = topics._configs
 
-    def configs_of(broker: object, topic: str) -> object:
+    def configs_of(broker, topic):
         if len(told) % RESOURCES_PER_TURN == 0:
             asyncio.get_running_loop().call_soon(lambda: turns.append(len(told)))
-        told.append(topic)
-        return honest(broker, topic)  # type: ignore[arg-type]
+        told.append(topic.name)
+        return honest(broker, topic)
 
     monkeypatch.setattr(topics, "_configs", configs_of)
 

@@ -53,7 +53,7 @@ async def watched():
 
 async def test_markers_and_aborted_records_at_the_end_are_no_lag():
     async with watched() as (client, views), client.producer(transactional_id="shop") as producer:
-        log = views.node.replicas.replica("orders", 0).log
+        core = views.node.replicas.replica("orders", 0).core
 
         async def write(count):
             await producer.begin_transaction()
@@ -61,17 +61,17 @@ async def test_markers_and_aborted_records_at_the_end_are_no_lag():
 
         await write(10)
         await producer.commit_transaction()
-        await until(lambda: log.log_end_offset == 11)
+        await until(lambda: core.high_watermark == 11)
         await views.commit(10)
         assert await views.lag() == 0
         await write(50)
         assert await views.lag() == 51, "an open transaction may yet be committed"
         await producer.abort_transaction()
-        await until(lambda: log.log_end_offset == 62)
+        await until(lambda: core.high_watermark == 62)
         assert await views.lag() == 0
         await write(1)
         await producer.commit_transaction()
-        await until(lambda: log.log_end_offset == 64)
+        await until(lambda: core.high_watermark == 64)
         assert await views.lag() == 54
 
 

@@ -92,7 +92,7 @@ class GroupTranslator:
             for listed in groups
             if listed.type.lower() != "share" and matches(listed.group, patterns)
         ]
-        found = await each(names, admin.group_offsets)
+        found = await each(names, admin._offsets_if_any)
         offsets: dict[str, Offsets] = dict(zip(names, found, strict=True))
         are_all_named = offsets.keys() >= set(patterns)
         if are_all_named or not why_incomplete:

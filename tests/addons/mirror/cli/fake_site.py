@@ -127,7 +127,7 @@ class FakeSite:
     async def describe_groups(self, names):
         return {name: SimpleNamespace(members=self.members[name]) for name in names}
 
-    async def group_offsets(self, group):
+    async def _offsets_if_any(self, group):
         return self.groups.get(group, {})
 
     async def alter_group_offsets(self, group, offsets):
