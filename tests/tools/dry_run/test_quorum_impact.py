@@ -9,7 +9,7 @@ import pytest
 
 from pegel.admin.types import QuorumDescription, QuorumReplica
 from pegel_tools.cli.cluster.quorum import _print
-from pegel_tools.dry_run.quorum_impact import after_leaving, files_of_removed
+from pegel_tools.dry_run.quorum_impact import after_leaving, files_of_removed, steps_to_remove
 
 ADD = "`pegel cluster add --controller`, then the `pegel cluster quorum add …` that it prints"
 
@@ -52,3 +52,11 @@ def test_a_voter_with_a_new_disk_is_not_dead(capsys: pytest.CaptureFixture[str])
     assert "has no vote yet" in shown
     assert "does not answer" not in shown
     assert "the disk of node 3 was replaced: it votes again once it has caught up" in shown
+
+
+def test_a_voter_that_the_quorum_cannot_spare_gives_up_its_vote_before_it_stops():
+    stop = "stop it, then run `pegel cluster remove 1`"
+    assert steps_to_remove(1, {1, 2, 3}) == steps_to_remove(1, {2}) == stop
+    leave = f"run `pegel cluster quorum remove 1`. Only after that, {stop}"
+    assert steps_to_remove(1, {1, 2}).endswith(f"so first {leave}")
+    assert steps_to_remove(1, {1}).endswith(f"so first add another voter ({ADD}), and {leave}")

@@ -22,6 +22,18 @@ def after_leaving(node_id: int, voters: Collection[int]) -> str:
     )
 
 
+def steps_to_remove(node_id: int, voters: Collection[int]) -> str:
+    """How to retire a drained broker that runs. Fewer than three voters can spare none."""
+    steps = f"stop it, then run `pegel cluster remove {node_id}`"
+    if node_id not in voters or len(voters) >= 3:
+        return steps
+    first = f"add another voter ({_ADD}), and " if len(voters) == 1 else ""
+    return (
+        f"the cluster cannot work without its vote, so first {first}run "
+        f"`pegel cluster quorum remove {node_id}`. Only after that, {steps}"
+    )
+
+
 def files_of_removed(node_id: int, voters: Collection[int]) -> str:
     """What to do with the files of a removed broker; a node that still votes must keep them."""
     if node_id not in voters:

@@ -24,7 +24,7 @@ from pegel_tools.cli.shared.output import (
 )
 from pegel_tools.cli.shared.value_types import NODE, RATE, SECONDS
 from pegel_tools.cli.shared.vocabulary import partition_argument, preview_options
-from pegel_tools.dry_run.quorum_impact import files_of_removed
+from pegel_tools.dry_run.quorum_impact import files_of_removed, steps_to_remove
 from pegel_tools.health.collecting.optional_apis import if_supported
 from pegel_tools.sizes import rate_text, size_text
 
@@ -211,9 +211,18 @@ async def drain(
             return
         if not execute and todo:
             echo(f"broker {node} is being emptied already: `pegel cluster moves` shows the moves")
+        elif is_down:
+            echo(
+                f"broker {node} is empty: if it is gone for good, run `pegel cluster remove {node}`"
+            )
         else:
-            first = "if it is gone for good," if is_down else "stop it, then"
-            echo(f"broker {node} is empty: {first} run `pegel cluster remove {node}`")
+            steps = steps_to_remove(node, await _voters(client, timeout))
+            echo(f"broker {node} is empty: {steps}")
+
+
+async def _voters(client: AsyncClient, timeout: float) -> set[int]:
+    quorum = await if_supported(client.admin.describe_quorum(timeout=timeout), None)
+    return {voter.node_id for voter in quorum.voters} if quorum else set()
 
 
 def warn_of_fewer_replicas(planned: Plan) -> None:
@@ -514,8 +523,7 @@ async def remove(node: int, bootstrap: str, timeout: float) -> None:
         if broker.live:
             fail(f"broker {node} is running and would register again: stop it first")
         await check_nothing_hidden(client, found, node, timeout)
-        quorum = await if_supported(client.admin.describe_quorum(timeout=timeout), None)
-        voters = {voter.node_id for voter in quorum.voters} if quorum else set()
+        voters = await _voters(client, timeout)
         await client.admin.unregister_broker(node, timeout=timeout)
         await until_forgotten(client, node, timeout)
         echo(f"removed broker {node}; {files_of_removed(node, voters)}")

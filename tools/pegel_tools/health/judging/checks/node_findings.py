@@ -164,7 +164,8 @@ def cordon_problems(nodes: Sequence[NodeDescription]) -> list[Problem]:
         Problem(
             Health.HEALTHY,
             cordoned_text(node.node_id),
-            f"stop it and run `pegel cluster remove {node.node_id}`, or restart it to use it again",
+            f"to remove it, take the steps that `pegel cluster drain {node.node_id}` ends with; "
+            "to use it again, restart it",
             "cordoned",
             {"broker": node.node_id},
         )
