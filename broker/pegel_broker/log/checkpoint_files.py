@@ -36,6 +36,10 @@ JOURNAL_MARK = (
 UNREPLAYED_FILE = "unreplayed-journal"
 # This empty file is in the folder of a log whose replay has found no room on the disk.
 WAITING_FILE = "awaits-journal"
+# This empty file exists while the journal is held for such logs; see ``manager/waiting_logs.py``.
+HELD_JOURNAL_FILE = "journal-held"
+# With this file, a held journal is set aside in the end.
+KEPT_JOURNAL_FILE = "journal-kept"
 # This file reserves as much disk space as a replay of the journal may need.
 REPLAY_ROOM_FILE = "replay-room"
 # A journal whose records could not all be replayed is moved to a folder with such a name. There,

@@ -16,8 +16,10 @@ from pegel.types import TopicPartition
 from pegel_addons.backups.cli.journals import Journal, Journaled, read_journal
 from pegel_broker.log.checkpoint_files import (
     CLEAN_SHUTDOWN_FILE,
+    HELD_JOURNAL_FILE,
     JOURNAL_FILES,
     JOURNAL_MARK,
+    KEPT_JOURNAL_FILE,
     META_PROPERTIES_FILE,
     REPLAYED_FILE,
     SET_ASIDE_JOURNAL,
@@ -31,8 +33,6 @@ from pegel_broker.log.log_folders import is_log_file
 _FOLDER = re.compile(r"([a-zA-Z0-9._-]+)(?:-|\++)(\d+)(\.[0-9a-f]{32}-stray)?")
 _SEGMENT = re.compile(r"\d{20}\.log")
 _TOPIC_ID = re.compile(r"^topic_id: (\S+)", re.MULTILINE)
-# See ``pegel_broker.log.manager.waiting_logs``.
-_HELD_FILE, _KEPT_FILE = "journal-held", "journal-kept"
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +84,7 @@ def find_folders(places: Iterable[Path], *, only_strays: bool = False) -> Found:
     for directory, folders in by_directory.items():
         wanted = [folder for folder in folders if folder.is_stray or not only_strays]
         journal = Journal() if only_strays else _journal_of(directory)
-        if (directory / _HELD_FILE).exists():
+        if (directory / HELD_JOURNAL_FILE).exists():
             _restrict_to_waiting(journal, directory, folders)
         is_current = _is_current(directory)
         found.damage += journal.damage
@@ -151,7 +151,7 @@ def _restrict_to_waiting(journal: Journal, log_dir: Path, folders: Sequence[LogF
         for folder in folders
         if not folder.is_stray
     }
-    has_left_overs = (log_dir / _KEPT_FILE).exists()
+    has_left_overs = (log_dir / KEPT_JOURNAL_FILE).exists()
     journal.batches = {
         key: batches for key, batches in journal.batches.items() if waits.get(key, has_left_overs)
     }

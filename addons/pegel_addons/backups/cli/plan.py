@@ -249,6 +249,8 @@ def _gaps(moment: Moment, topics: Sequence[TopicPlan]) -> Iterator[str]:
         yield "this backup could not read all groups: some may be missing, or have older offsets"
     if moment.may_be_split:
         yield "some transactions may be restored in part, or without their offsets of groups"
+    if reviving := sorted(names.intersection(moment.may_revive)):
+        yield f"{some(reviving)} may get deleted keys back: this backup may have missed tombstones"
     if moment.may_lack_keys:
         yield "compacted topics may lack keys that were written again during this backup"
 

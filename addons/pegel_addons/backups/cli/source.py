@@ -81,6 +81,11 @@ def find_topics(
             found.append(StoredTopic(chosen.topic, partitions))
     if missing := set(only) - {stored.topic.name for stored in found}:
         raise _not_there(store, min(missing))
+    if until_ms is not None and until_ms < choice.moment.taken_ms and choice.topics and not found:
+        raise BackupError(
+            f"the backups have no record from before {time_text(until_ms)}, so nothing was "
+            f"written. The first one is --until {time_text(choice.moment.taken_ms)}"
+        )
     return choice.moment, found
 
 

@@ -13,18 +13,19 @@ from uuid import UUID
 
 from pegel.runtime.disks.disk import Disk
 from pegel.runtime.logging.log_events import Event
-from pegel_broker.log.checkpoint_files import STRAY_DIRECTORY_SUFFIX, WAITING_FILE
+from pegel_broker.log.checkpoint_files import (
+    HELD_JOURNAL_FILE,
+    KEPT_JOURNAL_FILE,
+    STRAY_DIRECTORY_SUFFIX,
+    WAITING_FILE,
+)
 from pegel_broker.log.journal.files import laps_of_files, remove_journal, set_journal_aside
 
 _log = logging.getLogger("pegel.broker")
 
-_HELD_FILE = "journal-held"
-# With this file, a held journal is set aside in the end.
-_KEPT_FILE = "journal-kept"
-
 
 def is_journal_held(disk: Disk, path: str) -> bool:
-    return disk.exists(f"{path}/{_HELD_FILE}")
+    return disk.exists(f"{path}/{HELD_JOURNAL_FILE}")
 
 
 def is_waiting(disk: Disk, folder: str) -> bool:
@@ -55,19 +56,19 @@ def end_replay(
         for folder in waiting:
             _create(disk, folder, WAITING_FILE)
         if has_left_overs:
-            _create(disk, path, _KEPT_FILE)
-        _create(disk, path, _HELD_FILE)
+            _create(disk, path, KEPT_JOURNAL_FILE)
+        _create(disk, path, HELD_JOURNAL_FILE)
         return []
     set_aside = []
-    if (has_left_overs or disk.exists(f"{path}/{_KEPT_FILE}")) and laps_of_files(disk, path):
+    if (has_left_overs or disk.exists(f"{path}/{KEPT_JOURNAL_FILE}")) and laps_of_files(disk, path):
         target = f"{path}/journal.{unique.hex}{STRAY_DIRECTORY_SUFFIX}"
         set_journal_aside(disk, path, target, log_ends)
         set_aside.append(target)
         advice = "`pegel backup salvage` brings back the records that were not replayed"
         _log.error(Event("journal_set_aside", dir=target, advice=advice))
     remove_journal(disk, path)
-    _remove(disk, path, _KEPT_FILE)
-    _remove(disk, path, _HELD_FILE)
+    _remove(disk, path, KEPT_JOURNAL_FILE)
+    _remove(disk, path, HELD_JOURNAL_FILE)
     return set_aside
 
 

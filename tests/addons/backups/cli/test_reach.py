@@ -115,6 +115,13 @@ async def test_a_time_before_the_oldest_record_or_after_the_last_backup_is_refus
             offsets_at(store, until_ms)
 
 
+async def test_a_time_before_all_records_is_no_empty_restore(store) -> None:
+    await save(store, range(4), 4, settings={})
+    assert len(find_topics(store, at(0), [])[1]) == 1
+    with pytest.raises(BackupError, match=f"no record from before .* {time_text(at(4) - 5_000)}"):
+        find_topics(store, at(0) - 1, [])
+
+
 async def test_an_aborted_transaction_does_not_look_like_compaction(tmp_path) -> None:
     async with new_cluster() as client:
         await client.create_topic("t", partitions=1, config=COMPACT)
