@@ -29,6 +29,7 @@ async def test_an_export_is_written_with_keys_or_not_at_all(tmp_path, monkeypatc
             '2\t{"id":"2","city":"Lyon"}',
             '7\t{"id": 7,  "n": 1.50}',
         ]
+        assert "every row gets the key 'id'" in (await run("produce t --csv --key id a.csv")).err
 
 
 @pytest.mark.parametrize(

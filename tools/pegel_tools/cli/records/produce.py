@@ -304,6 +304,8 @@ def produce(
             "--json-lines"
         )
     _check_table_options(click.get_current_context().params)
+    if as_csv and key is not None:
+        echo(f"pegel: every row gets the key {key!r}; for a column, use --key-field", err=True)
     if print_offsets and acks == "0":
         raise click.UsageError("with --acks 0, no broker reports offsets: use --acks 1 or all")
     separator = None
