@@ -57,7 +57,8 @@ class Loss(NamedTuple):
         parts = [f"up to {counted(self.expired, 'record')}"] if self.expired else []
         if self.compacted:
             parts.append(
-                f"all but the newest of each key among {counted(self.compacted, 'record')}"
+                f"all but the newest of each key among {counted(self.compacted, 'record')}, "
+                "and any without a key"
             )
         if self.is_partial:
             parts.append("an unknown number in partitions without a leader")
