@@ -8,8 +8,8 @@ import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-# The folders that a node imports from. Releases before 0.2.0 have no "tools".
-PACKAGES = ("client", "controller", "broker", "tools")
+# The folders that a node imports from. "tools" exists since 0.2.0, and "addons" since 0.9.0.
+PACKAGES = ("client", "controller", "broker", "tools", "addons")
 # The commit of each release. The manual has the same table.
 COMMITS = {
     "0.1.0": "3e2cf1d",
