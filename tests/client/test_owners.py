@@ -1,5 +1,6 @@
 """The failure of a send goes to its thread, task or job, and holds back what depends on it."""
 
+import _thread
 import asyncio
 import threading
 import time
@@ -103,6 +104,33 @@ async def test_a_commit_of_the_position_waits_for_the_sends_of_the_reader(site):
 
 
 @simulated
+async def test_the_commit_of_another_task_leaves_the_failure_to_the_reader(site):
+    async def commit():
+        with pytest.raises(pegel.RecordTooLargeError):
+            await consumer.commit({("orders", 0): 0})
+        await consumer.commit({("orders", 0): 0})
+
+    async with await _prepare(site) as producer, site.member(commit="manual") as consumer:
+        await consumer.next_batch()
+        await producer.send_soon("receipts", TOO_LARGE)
+        await asyncio.sleep(1.0)
+        await asyncio.create_task(commit())
+        with pytest.raises(pegel.RecordTooLargeError):
+            await producer.flush()
+
+
+@simulated
+async def test_a_reader_that_begins_in_wait_for_gets_the_failure_of_its_first_helper(site):
+    async with await asyncio.create_task(_prepare(site)) as producer, site.member() as consumer:
+        await asyncio.wait_for(consumer.next_batch(), 60)
+        await asyncio.gather(producer.send_soon("receipts", TOO_LARGE))
+        await producer.send_soon("receipts", b"audit")
+        with pytest.raises(pegel.RecordTooLargeError):
+            await read(consumer)
+    assert await site.offsets() == {}
+
+
+@simulated
 async def test_a_send_of_a_callback_belongs_to_the_owner_of_its_record(site):
     async def follow_up(*_):
         await producer.send_soon("receipts", TOO_LARGE)
@@ -143,13 +171,16 @@ async def test_the_failures_of_tasks_that_have_ended_take_bounded_memory():
             await producer.flush()
 
 
-def test_the_failure_of_a_call_in_a_thread_pool_goes_to_the_loop_that_waits_for_it():
+@pytest.mark.parametrize("has_initializer", [False, True])
+def test_the_failure_of_a_call_in_a_thread_pool_goes_to_the_loop_that_waits_for_it(has_initializer):
     with served() as cluster, pegel.Client(cluster.bootstrap) as client:
         cluster.add_topic("t")
         fill(cluster, 10)
         cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
         with (
-            ThreadPoolExecutor(1) as pool,
+            ThreadPoolExecutor(
+                1, initializer=client.admin.list_topics if has_initializer else None
+            ) as pool,
             client.producer() as producer,
             client.consumer("t", group="g") as consumer,
         ):
@@ -158,6 +189,15 @@ def test_the_failure_of_a_call_in_a_thread_pool_goes_to_the_loop_that_waits_for_
             with pytest.raises(pegel.BrokerError):
                 consumer.next_batch(60)
         assert not cluster.group("g").offsets
+
+
+def test_flush_needs_no_caller_in_python():  # as with ``atexit.register(producer.flush)``
+    with served() as cluster, pegel.Client(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        with client.producer(linger_ms=60_000) as producer:
+            pending = producer.send_soon("t", b"last")
+            _thread.start_new_thread(producer.flush, ())
+            assert pending.result(10).offset == 0
 
 
 # -- many owners at once

@@ -250,6 +250,15 @@ class Results:
                 loss.on_raised(self._reader)
         return _error_of(losses)
 
+    def take_for(self, caller: Owner) -> PegelError | None:
+        """As ``take``. Any other caller gets each error once, and leaves it for the reader."""
+        if self._reader is None or caller is self._reader or self._reader.has_ended:
+            return self.take()
+        losses = list({loss: None for _, loss in self._due() if caller not in loss.heirs})
+        for loss in losses:
+            loss.heirs.append(caller)
+        return _error_of(losses)
+
     def forget(self) -> None:
         """The reader goes on after ``take`` has returned no error."""
         for owner, loss in self._failures:

@@ -8,6 +8,7 @@ import threading
 from concurrent.futures import Future
 from contextvars import ContextVar
 from itertools import count
+from math import inf
 from types import FrameType
 from typing import Any
 from weakref import WeakKeyDictionary, ref
@@ -27,15 +28,16 @@ class Owner:
         began: the moment at which it first used a client.
         starters: the owners that have started this task, directly or through others.
             ``None`` for a thread, because nothing shows who has started one.
-        knows_its_tasks: the tasks that it starts can be recognized.
+        tracked_from: the moment from which the tasks that it starts can be recognized.
     """
 
-    __slots__ = ("_caller", "began", "is_job", "is_running_job", "knows_its_tasks", "starters")
+    __slots__ = ("_caller", "began", "is_job", "is_running_job", "starters", "tracked_from")
 
     def __init__(self, caller: object = None, starters: tuple[Owner, ...] | None = ()) -> None:
         self._caller: ref[Any] | None = None if caller is None else ref(caller)
         self.began, self.starters = next_moment(), starters
-        self.is_job = self.is_running_job = self.knows_its_tasks = caller is None
+        self.is_job = self.is_running_job = caller is None
+        self.tracked_from: float = self.began if self.is_job else inf
 
     @property
     def has_ended(self) -> bool:
@@ -48,7 +50,7 @@ class Owner:
         """Whether this owner may have done a part of what ``reader`` began at that moment."""
         if self.is_job or self.began < since or not self.has_ended:
             return False
-        return self.starters is None or reader in self.starters or not reader.knows_its_tasks
+        return self.starters is None or reader in self.starters or self.began < reader.tracked_from
 
 
 class _ThisThread(threading.local):
@@ -86,8 +88,8 @@ def current_owner() -> Owner:
         starters = () if parent is None else (parent, *(parent.starters or ()))
         owner = _of_tasks[task] = Owner(task, tuple(r for r in starters if not r.has_ended))
     # Before Python 3.12, ``wait_for`` runs a call in another task, with a copy of the context.
-    if not owner.knows_its_tasks and task is asyncio.current_task():
-        owner.knows_its_tasks = True
+    if owner.tracked_from == inf and task is asyncio.current_task():
+        owner.tracked_from = next_moment()
         _inherited.set(owner)
     return owner
 
@@ -102,20 +104,24 @@ def owner_behind(call: object) -> Owner:
     return sending_for.get() or (_inherited.get() if is_bare else None) or current_owner()
 
 
-def is_executor(frame: FrameType) -> bool:
-    return frame.f_globals.get("__name__") == _EXECUTOR
+def is_executor(frame: FrameType | None) -> bool:
+    return frame is not None and frame.f_globals.get("__name__") == _EXECUTOR
 
 
 def _executor_call() -> Future[Any] | None:
     """Return the future of the call that a ``ThreadPoolExecutor`` runs in this thread, if any.
 
     Such a thread outlives its calls, and never flushes. Only its stack shows the current call.
+    Between its calls, in an initializer or a future's callback, the result is a finished future.
     """
+    between: Future[None] | None = None
     frame: FrameType | None = sys._getframe()
     while frame is not None:
         if is_executor(frame):
             call = getattr(frame.f_locals.get("self"), "future", None)
             if isinstance(call, Future) and not call.done():
                 return call
+            between = Future()
+            between.set_result(None)
         frame = frame.f_back
-    return None
+    return between

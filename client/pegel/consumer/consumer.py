@@ -18,6 +18,7 @@ from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST
 from pegel.cluster.outbox import Results
 from pegel.cluster.overlapping_closes import OverlappingCloses
+from pegel.cluster.owners import owner_behind
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.choice import Choice
@@ -330,7 +331,8 @@ class Consumer(Generic[K, V]):
         if chosen:
             if offsets is None and not self._cluster.outbox.is_idle:
                 wait = await _deliver(running.results, wait)
-            if (failure := running.results.take()) is not None:
+            caller = owner_behind(Consumer.commit.__code__)
+            if (failure := running.results.take_for(caller)) is not None:
                 raise failure
             try:
                 await group.offsets.commit(chosen, wait, in_hook=group.is_in_hook)

@@ -138,7 +138,8 @@ class SendBuffer(Caller):
 
     def flush(self, timeout: float | None) -> None:
         """As ``Producer.flush``. An executor that runs nothing else acts for an unknown caller."""
-        owner = sending_for.get() if is_executor(sys._getframe(2)) else thread_owner()
+        caller = sys._getframe(1).f_back  # ``None`` if ``atexit`` is calling
+        owner = sending_for.get() if is_executor(caller) else thread_owner()
         flush = partial(self._producer._flush, owner, next_moment())
         try:
             left = self.settle(timeout)
