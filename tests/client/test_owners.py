@@ -83,6 +83,32 @@ async def test_the_failure_of_a_helper_holds_the_commit_back_although_another_ha
     assert await site.offsets() == {}
 
 
+@pytest.mark.parametrize("reader_sends", [False, True])
+@simulated
+async def test_a_reader_that_only_flushes_does_so_for_its_workers(site, reader_sends):
+    async def work():
+        await orders.get()
+        await producer.send_soon("receipts", TOO_LARGE)
+        orders.task_done()
+        await asyncio.sleep(30)
+        with pytest.raises(pegel.RecordTooLargeError):
+            await producer.flush()
+
+    producer, orders = await _prepare(site), asyncio.Queue()
+    worker = asyncio.create_task(work())
+    with suppress(pegel.RecordTooLargeError):
+        async with site.member() as consumer:
+            orders.put_nowait(await consumer.next_batch())
+            if reader_sends:  # then the flush is for this record, and the other task is a request
+                await producer.send_soon("receipts", b"receipt")
+            await orders.join()
+            await producer.flush()
+            await read(consumer)
+    assert await site.offsets() == ({0: 1} if reader_sends else {})
+    await worker
+    await producer.close()
+
+
 @simulated
 async def test_a_program_that_reads_in_other_tasks_gets_its_failure(site):
     async with await _prepare(site) as producer, site.member() as consumer:

@@ -3,6 +3,7 @@
 A failure goes to the owner of its send: in a wait for the record, a callback, a flush or a read.
 Nobody else can take it. Once the owner has ended, the failure goes to whoever flushes or closes the
 producer (``Losses``), and also to the readers for which that owner may have worked (``Results``).
+A reader that leaves all sending to others learns of their failures in its own flush too.
 """
 
 from __future__ import annotations
@@ -152,18 +153,27 @@ class Losses:
             since: when the flush began. It also raises what another call has raised meanwhile.
         """
         began = next_moment() if since is None else since
+        is_for_workers = self._flushes_for_workers(owner)
 
         def is_due(loss: Loss) -> bool:
             if loss.owner is owner:
                 return loss.received > began
             if owner is not None and owner.is_job:
                 return loss.raised > began and loss.owner.may_have_helped(owner, owner.began)
+            if is_for_workers and not (loss.owner.is_job or loss.owner.has_ended):
+                return loss.received > began and owner not in loss.heirs
             return loss.raised > began and (owner is None or loss.owner.has_ended)
 
         due = [loss for loss in self._losses if loss.records and is_due(loss)]
         for loss in due:
             loss.on_raised(owner)
         return _error_of(due)
+
+    def _flushes_for_workers(self, owner: Owner | None) -> bool:
+        """Whether this is a reader without sends of its own, whose flush can only be for others."""
+        if owner is None or owner.has_sent or self._outbox is None:
+            return False
+        return any(results.commits_for(owner) for results in list(self._outbox.dependents))
 
     def clear(self) -> None:
         self._losses = []
@@ -196,6 +206,9 @@ class Results:
         elif reader is not self._reader:
             self._has_several_readers = True
         self._reader = reader
+
+    def commits_for(self, reader: Owner) -> bool:
+        return self._has_commits and reader is self._reader
 
     def includes(self, owner: Owner) -> bool:
         reader = self._reader

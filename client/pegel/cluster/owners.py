@@ -26,16 +26,26 @@ class Owner:
 
     Attributes:
         began: the moment at which it first used a client.
+        has_sent: whether it has ever sent a record without waiting for the outcome.
         starters: the owners that have started this task, directly or through others.
             ``None`` for a thread, because nothing shows who has started one.
         tracked_from: the moment from which the tasks that it starts can be recognized.
     """
 
-    __slots__ = ("_caller", "began", "is_job", "is_running_job", "starters", "tracked_from")
+    __slots__ = (
+        "_caller",
+        "began",
+        "has_sent",
+        "is_job",
+        "is_running_job",
+        "starters",
+        "tracked_from",
+    )
 
     def __init__(self, caller: object = None, starters: tuple[Owner, ...] | None = ()) -> None:
         self._caller: ref[Any] | None = None if caller is None else ref(caller)
         self.began, self.starters = next_moment(), starters
+        self.has_sent = False
         self.is_job = self.is_running_job = caller is None
         self.tracked_from: float = self.began if self.is_job else inf
 

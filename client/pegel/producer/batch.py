@@ -159,6 +159,8 @@ class ProducerBatch:
         if owner is not self.owner:
             self.owner = owner
             self.owners.append((first, owner))
+            if owner is not None:
+                owner.has_sent = True
 
     def add(
         self, value: bytes | None, key: bytes | None, headers: Headers, timestamp: int, size: int
