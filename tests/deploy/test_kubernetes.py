@@ -196,7 +196,8 @@ def test_a_folder_of_an_earlier_release_keeps_its_options(release: str, tmp_path
     chosen = f"--image={IMAGE} --namespace=logs --nodes=5 --storage=1Ti --output={output}"
     deploy_of(release, tmp_path, "kubernetes", *chosen.split())
     before = properties_file.parse((output / "server.properties").read_text())
-    del before["default.replication.factor"], before["min.insync.replicas"]  # now the defaults
+    for key in "default.replication.factor", "min.insync.replicas":  # the defaults since 0.9.0
+        before.pop(key, None)
     assert "now run" in _again(output)
     assert (
         before.items() <= properties_file.parse((output / "server.properties").read_text()).items()
