@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.network.pool import Endpoint
 from pegel.errors import (
     AuthorizationError,
     PegelError,
@@ -21,6 +22,8 @@ from pegel.protocol.messages.init_producer_id import InitProducerIdRequest, Init
 
 # How long to wait for the first broker when any of them can respond, as a multiple of a stall.
 _FIRST_TURN = 4
+# Seconds without an id after which the brokers' usual order no longer applies.
+_STUCK_AFTER = 10.0
 
 
 class ProducerIds:
@@ -95,16 +98,18 @@ async def ask_identity(
     Raises:
         PegelError: an error that is not retriable; retriable ones are passed to ``on_error``.
     """
-    options, attempts = cluster.options, 0
+    options, attempts, began = cluster.options, 0, cluster.clock.monotonic()
     turn = _FIRST_TURN * options.stall
     request = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=60_000)
     while True:
+        is_stuck = cluster.clock.monotonic() - began > _STUCK_AFTER
         try:
             response = await cluster.ask_any(
                 request,
                 InitProducerIdResponse,
                 timeout=min(turn * len(cluster.metadata.endpoints()), options.request_timeout),
                 attempt_timeout=turn,
+                last=_broker_to_skip(cluster, attempts) if is_stuck else None,
             )
             if response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
                 raise AuthorizationError(
@@ -130,6 +135,12 @@ async def ask_identity(
         await asyncio.sleep(cluster.retry_pause(attempts))
         attempts += 1
         turn = min(2 * turn, options.request_timeout)
+
+
+def _broker_to_skip(cluster: Cluster, attempts: int) -> Endpoint | None:
+    """Name each broker in turn. One that is cut off responds at once, and never has an id."""
+    brokers = cluster.metadata.view.brokers
+    return brokers[sorted(brokers)[attempts % len(brokers)]] if brokers else None
 
 
 async def _connect_to_another_broker(cluster: Cluster) -> None:

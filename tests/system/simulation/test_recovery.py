@@ -71,3 +71,8 @@ def test_a_partition_that_has_waited_for_room_returns_when_another_topic_is_dele
     assert read(site) == expected
     assert not site.cluster.problems()
     site.cluster.close()
+
+
+@pytest.mark.ci
+def test_a_new_producer_gets_its_id_although_its_first_broker_is_cut_off():
+    assert not run_recovery(6000001060).violations
