@@ -374,6 +374,9 @@ class MemoryDisk:
         self.enter("sync_directory", path)
         self._sync_names(path)
 
+    def start_writeback(self, path: str, size: int) -> None:
+        """The hint changes nothing, because a power cut may keep any unsynced bytes anyway."""
+
     def sync_together(self, syncs: Sequence[Callable[[], None]]) -> list[Exception | None]:
         """The syncs end in a random order, and a fault may come between any two."""
         errors: list[Exception | None] = [None] * len(syncs)

@@ -19,6 +19,7 @@ from pegel.protocol.messages.fetch import (
     NodeEndpoint,
 )
 from pegel_broker.handlers.authorization.gate import read_error
+from pegel_broker.handlers.context import Broker
 from pegel_broker.handlers.fetched_topics import FetchedTopics
 from pegel_broker.handlers.refused_clients import note_refused
 from pegel_broker.handlers.registry import handles
@@ -26,6 +27,7 @@ from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.leader.fetch_session import Key, SessionError, SessionRequest
 from pegel_broker.replication.results import FetchItem, FetchPlan, Found, PartitionFetchResult
+from pegel_broker.replication.stream_frames import decode_confirmation
 from pegel_controller.metadata.image import MetadataImage
 
 _TOPIC = attrgetter("topic", "topic_id")
@@ -80,12 +82,28 @@ def fetch(request: Request[FetchRequest[list[FetchItem]]]) -> Answer:
         allow_follower=version >= 11,
         may_stay_on_former_leader=follower or max_wait_ms <= 0 or _has_rack(request),
         takes_unchecked=is_broker and message.takes_unchecked,
+        push=request.push if watched and message.takes_pushes else None,
     )
     if watched:  # reads only the partitions of the session that have changed
         build = partial(_response, request, plan, resolved)
         return replicas.follower_fetches.fetch(plan, resolved, build)
     respond = partial(_response_after_wait, request, plan, resolved, refused, broker.image)
     return replicas.fetch(plan, respond, request.peer)
+
+
+def confirm(broker: Broker, peer: str, frame: memoryview) -> None:
+    """Take a follower's confirmation, which is no request, and gets no response.
+
+    Only the connection that has a follower's fetch session may confirm its records. If that session
+    has ended, the follower's next fetch begins a new one, which names all offsets.
+
+    Raises:
+        ProtocolError: the frame is malformed.
+    """
+    follower, broker_epoch, session_id, partitions = decode_confirmation(frame)
+    session = broker.fetch_sessions.of_follower(session_id, peer)
+    if session is not None:
+        broker.replicas.follower_fetches.on_confirmed(session, follower, broker_epoch, partitions)
 
 
 def _has_rack(request: Request[FetchRequest[list[FetchItem]]]) -> bool:
@@ -166,4 +184,5 @@ def _response(
         session_id=resolved.session_id,
         responses=topics,
         node_endpoints=leader_endpoints(request, leaders, NodeEndpoint) if leaders else [],
+        takes_confirmations=follower and resolved.session is not None,
     )

@@ -11,6 +11,7 @@ from pegel.protocol.messages.produce import ProduceRequest
 from pegel.protocol.schema import Message
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.context import Broker
+from pegel_broker.replication.results import Push
 from pegel_broker.security.sasl.session import SaslSession
 from pegel_controller.metadata import BrokerState
 
@@ -29,6 +30,7 @@ class Request(Generic[M_co]):
         holds_up_responses: whether later responses of the connection are ready, and wait.
         run_alone: for ``stepwise``; runs the rest of this request before any later one of the
             connection.
+        push: sends a frame ahead of the response; returns False if the connection is busy.
         admitted_topics: the names that the gate has found for the message's topic ids.
     """
 
@@ -45,6 +47,7 @@ class Request(Generic[M_co]):
         close: Callable[[Exception], None] | None = None,
         holds_up_responses: Callable[[], bool] = bool,
         run_alone: RunAlone = asyncio.ensure_future,
+        push: Push | None = None,
     ) -> None:
         self.broker = broker
         self.message = message
@@ -57,13 +60,14 @@ class Request(Generic[M_co]):
         self.close = close
         self.holds_up_responses = holds_up_responses
         self.run_alone = run_alone
+        self.push = push
         self.admitted_topics: dict[UUID, str] = {}
 
     def with_message(self, message: M, version: int) -> Request[M]:
         """Return this request with another message or version. Both share ``admitted_topics``."""
         other = Request(
             self.broker, message, version, self.client_id, self.peer, self.session, self.principal,
-            self.listener, self.close, self.holds_up_responses, self.run_alone,
+            self.listener, self.close, self.holds_up_responses, self.run_alone, self.push,
         )  # fmt: skip
         other.admitted_topics = self.admitted_topics
         return other

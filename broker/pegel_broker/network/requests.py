@@ -20,6 +20,7 @@ from pegel.protocol.schema import Message
 from pegel_broker.config.principal import ANONYMOUS
 from pegel_broker.handlers.api_versions import refused
 from pegel_broker.handlers.authorization import gate
+from pegel_broker.handlers.fetch import confirm
 from pegel_broker.handlers.fetch_items import FetchItems
 from pegel_broker.handlers.oversized import refusal
 from pegel_broker.handlers.registry import advertised
@@ -29,6 +30,7 @@ from pegel_broker.network.channel import Channel, Pause
 from pegel_broker.network.login import Login
 from pegel_broker.network.responses import ResponseQueue
 from pegel_broker.replication.results import ACKS_ALL
+from pegel_broker.replication.stream_frames import MARK
 from pegel_broker.security.errors import CloseConnectionError
 
 _log = logging.getLogger("pegel.broker")
@@ -61,6 +63,7 @@ class RequestReader:
         self._now, self._accounting = shared.now, shared.accounting
         self._broker, self._listener = shared.broker, shared.listener
         self._close, self._has_ready_response = channel.close_for, responses.has_ready_response
+        self._push = responses.push
         self._apis = advertised()
         self._read_fetch_items = FetchItems().read
         # Who sent the last request.
@@ -71,6 +74,9 @@ class RequestReader:
     def on_frame(self, frame: memoryview) -> None:
         size, started = len(frame), self._now()
         try:
+            if size and frame[0] == MARK and self._channel.is_follower:
+                confirm(self._broker, self._channel.peer, frame)
+                return
             header = read_request_header(frame)
             self._count(header, size)
             message = self._decode(header, frame, started)
@@ -208,6 +214,7 @@ class RequestReader:
             self._close,
             self._has_ready_response,
             partial(self._run_alone, message, size),
+            self._push,
         )
         if metering.quotas.active:
             return metering.answer(gate.answer, request, size, channel)

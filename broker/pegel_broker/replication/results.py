@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 from uuid import UUID
 
@@ -98,6 +98,7 @@ class FetchItem:
         "told",
         "topic",
         "topic_id",
+        "written_offset",
     )
 
     def __init__(
@@ -115,14 +116,19 @@ class FetchItem:
         self.topic_id = topic_id
         self.partition = partition
         self.fetch_offset = fetch_offset
-        # How far a follower has stored the records. It may fetch on while it syncs.
-        self.stored_offset = fetch_offset
+        # How far a follower has written and stored the records. It may fetch on while it syncs, and
+        # a push moves only ``fetch_offset``.
+        self.written_offset = self.stored_offset = fetch_offset
         self.max_bytes = max_bytes
         self.current_leader_epoch = current_leader_epoch
         self.last_fetched_epoch = last_fetched_epoch
         self.log_start_offset = log_start_offset
         # In a fetch session: the latest result, if sending it again would tell the client nothing.
         self.told: PartitionFetchResult | None = None
+
+
+# Sends the pieces of a frame ahead of a response. Returns False if the connection is busy.
+Push = Callable[[list[Buffer]], bool]
 
 
 class FetchPlan:
@@ -138,6 +144,7 @@ class FetchPlan:
         "max_wait_ms",
         "may_stay_on_former_leader",
         "min_bytes",
+        "push",
         "rack",
         "read_committed",
         "replica_epoch",
@@ -158,6 +165,7 @@ class FetchPlan:
         allow_follower: bool = False,
         may_stay_on_former_leader: bool = True,
         takes_unchecked: bool = False,
+        push: Push | None = None,
     ) -> None:
         self.items = items
         self.max_wait_ms = max_wait_ms
@@ -173,6 +181,7 @@ class FetchPlan:
         self.may_stay_on_former_leader = may_stay_on_former_leader
         # Whether the follower checks batches itself, so that the leader may send them unchecked.
         self.takes_unchecked = takes_unchecked
+        self.push = push  # set if the follower takes pushes while this fetch waits
 
 
 class PartitionFetchResult:

@@ -141,7 +141,7 @@ class ApiKey(IntEnum):
     WATCH_STATE = 20_010, Versions(0, 2, 0)
     DESCRIBE_GROUP_ACTIVITY = 20_011, Versions(0, 1, 0)
     CHECK_REPLICA = 20_012, Versions(0, 0, 0)
-    CONFIRM_STORED = 20_013, Versions(0, 0, 0)
+    # Nodes of 0.9.0 send 20_013 to any broker that offers it, so that key must stay unused.
     PAUSE_COMMITS = 20_014, Versions(0, 0, 0)
 
 

@@ -129,6 +129,10 @@ class BreakableDisk:
         self.wait()
         self._disk.sync_directory(path)
 
+    def start_writeback(self, path: str, size: int) -> None:
+        self.wait()
+        self._disk.start_writeback(path, size)
+
     def sync_together(self, syncs: Sequence[Callable[[], None]]) -> list[Exception | None]:
         return self._disk.sync_together(syncs)
 

@@ -85,7 +85,6 @@ async def replay(site: Site) -> None:
     await site.measure("Fetch", "small old batches", topics=wanted)
     await site.measure("PauseCommits", duration_ms=0)
     await site.measure("CheckReplica", topic="old", begin=True)
-    await site.measure("ConfirmStored", "from a client", expect=ErrorCode.INVALID_REQUEST)
 
 
 async def topics(site: Site) -> None:

@@ -349,7 +349,6 @@ ROWS: Mapping[ApiKey, Row] = {
     ApiKey.PAUSE_COMMITS: cluster(O.ALTER),
     ApiKey.RESTORE_RECORDS: cluster(O.ALTER, topic="orders", records=None),
     ApiKey.CHECK_REPLICA: cluster(O.ALTER, topic="orders"),
-    ApiKey.CONFIRM_STORED: cluster(O.CLUSTER_ACTION),
     ApiKey.DESCRIBE_CREDENTIALS: cluster(O.ALTER),
     ApiKey.RESTORE_CREDENTIALS: cluster(O.ALTER),
 }  # fmt: skip

@@ -51,12 +51,10 @@ def has_topic_ids(kind) -> bool:
 
 
 # A member's heartbeat only reports the partitions that it was given; those ids are not looked up.
-# Only brokers may send ConfirmStored.
 WITH_IDS = [
     api
     for api in map(ApiKey, APIS)
-    if has_topic_ids(REQUESTS[api])
-    and api not in {ApiKey.CONSUMER_GROUP_HEARTBEAT, ApiKey.CONFIRM_STORED}
+    if has_topic_ids(REQUESTS[api]) and api is not ApiKey.CONSUMER_GROUP_HEARTBEAT
 ]
 
 

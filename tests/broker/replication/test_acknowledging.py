@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
-from unittest.mock import patch
 
 import pytest
 
 from dev.support.logs import SYNC_QUEUES, settle
 from dev.support.replicas import Replicas, turns
 from dev.support.waiting import until
-from pegel_broker.replication.follower.leader_connection import LeaderConnection
 
 
 @pytest.mark.parametrize("queue_name", ["log-write", "log-journal"])
@@ -91,25 +89,6 @@ async def test_acks_one_waits_for_no_sync_and_followers_fetch_on_while_they_sync
         follower.queues.release(*SYNC_QUEUES)
         assert early == 1
         await until(lambda: leader.high_watermark == 4)
-
-
-@pytest.mark.interpreted
-async def test_a_leader_of_the_last_release_gets_no_fetch_ahead_of_a_sync() -> None:
-    """Such a leader takes each fetch offset for an acknowledgement."""
-    with patch.object(LeaderConnection, "takes_confirmations", False):
-        async with Replicas(2) as replicas:
-            replicas.create(1, 2)
-            replicas.tell()
-            await replicas.produce(1, b"synced")
-            leader, follower = replicas.members.values()
-            follower.queues.hold(*SYNC_QUEUES)
-            answer = replicas.produce(1, b"only written")
-            await until(lambda: follower.log.state.durability.written_offset == 2)
-            await turns()
-            fetched = leader.replica().core.follower_end_offset(2)
-            follower.queues.release(*SYNC_QUEUES)
-            assert fetched == 1
-            assert not (await answer).error
 
 
 async def test_the_next_leader_recognizes_a_retry() -> None:

@@ -16,6 +16,7 @@ from pegel_broker.log.stats import ReplicationStats
 from pegel_broker.replication.follower import copying
 from pegel_broker.replication.follower.fetcher_session import FetchedPartition, FetcherSession
 from pegel_broker.replication.partition.partition import Follower, Idle
+from pegel_broker.replication.stream_frames import Pushed
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.quorum_recovery import EPOCH_STEP
 
@@ -63,9 +64,8 @@ class Following:
             **options,
         )
         self.timers = []
-        self.copier._loop = SimpleNamespace(
-            call_later=lambda *timer: self.timers.append(timer), call_soon=lambda call: call()
-        )
+        self.copier._loop = SimpleNamespace(call_later=lambda *timer: self.timers.append(timer))
+        self.copier._turn_end = SimpleNamespace(send=lambda call: call())
         self.copier.add(self.replica)
         self.log.listen(Listening(log_start=self.replica.on_copied))  # as a replica does
         self.partition = self.session.partitions[KEY]
@@ -103,7 +103,7 @@ class Following:
         return self.session.is_fetchable(self.partition)
 
     def is_fetched_next(self) -> bool:
-        return self.may_fetch and list(self.session.dirty) == [KEY]
+        return self.may_fetch and list(self.session.dirty | self.session.grown) == [KEY]
 
 
 @asynccontextmanager
@@ -147,21 +147,16 @@ async def test_a_turn_ends_after_a_step_even_if_each_partition_has_less():
     ("case", "is_fetchable", "waits"),
     [
         ("usual fetcher", True, False),
-        ("quick disk", True, True),
         ("catching up", True, False),
         ("catching up, far ahead of the disk", False, True),
-        ("no session", False, True),
-        ("leader of 0.8.0", False, False),
+        ("no confirmations", False, True),
     ],
 )
 async def test_a_fetch_waits_for_a_sync_only_if_it_gains_nothing_by_going_ahead(
     case, is_fetchable, waits
 ):
     async with following(is_throttled=case.startswith("catching up")) as follower:
-        follower.session.is_refused = case == "no session"
-        follower.session.takes_confirmations = case != "leader of 0.8.0"
-        follower.log.checkpoints.directory.journal._slow_rounds = 0 if case == "quick disk" else 99
-        follower.log.checkpoints.directory.journal._now = lambda: 0.0
+        follower.session.takes_confirmations = case != "no confirmations"
         if case.endswith("far ahead of the disk"):
             follower.log.checkpoints.directory.backlog.limit = 0
         follower.receive(records=batches(6))
@@ -170,6 +165,43 @@ async def test_a_fetch_waits_for_a_sync_only_if_it_gains_nothing_by_going_ahead(
         assert follower.log.stored_offset == 6
         assert follower.may_fetch == is_fetchable
         assert follower.copier.delays_fetch() == waits
+
+
+def _pushed(start, end, records, epoch=3):
+    return [Pushed(TOPIC_ID.bytes, 0, epoch, start, end, 6, 0, False, [records])]
+
+
+async def test_pushes_follow_each_other_without_a_fetch(monkeypatch):
+    monkeypatch.setattr(copying, "BATCHES_PER_TURN", 2)
+    async with following() as follower:
+        follower.session.next_request()
+        follower.copier.take_push(_pushed(6, 9, batches(6, 7, 8)))
+        follower.copier.take_push(_pushed(9, 10, batches(9)))
+        assert follower.log.log_end_offset == follower.partition.asked[0] == 10
+        assert not follower.session.dirty, "that would interrupt the waiting fetch"
+
+
+@pytest.mark.parametrize(
+    "case", ["after a lost push", "old epoch", "new epoch here", "damaged", "incomplete"]
+)
+async def test_a_partition_that_cannot_take_a_push_is_fetched_from_its_own_end(case):
+    async with following() as follower:
+        follower.session.next_request()
+        start = 7 if case == "after a lost push" else 6
+        records = bytearray(batches(start))
+        if case == "damaged":
+            records[-1] ^= 1
+        elif case == "incomplete":
+            del records[-1]
+        elif case == "new epoch here":
+            follower.replica.core.state = Follower(1, 4)
+        epoch = 2 if case == "old epoch" else 3
+        follower.copier.take_push(_pushed(start, start + 1, memoryview(records), epoch))
+        follower.copier.take_push(_pushed(start + 1, start + 2, batches(start + 1), epoch))
+        assert follower.log.log_end_offset == 6
+        assert follower.partition.asked is None
+        follower.run_timer()
+        assert follower.is_fetched_next()
 
 
 @pytest.mark.parametrize("change", ["no leader", "new epoch", "truncating"])

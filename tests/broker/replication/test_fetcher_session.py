@@ -66,7 +66,7 @@ def taken(it: FetcherSession) -> tuple[dict[int, int], list[int]]:
 def test_the_first_request_contains_all_partitions_and_the_next_only_changes() -> None:
     it, partitions = followed(5, 0, 7)
     assert taken(it) == ({0: 5, 1: 0, 2: 7}, [])
-    it.on_answered(99)
+    it.on_answered(99, takes_confirmations=True)
     assert (it.session_id, it.session_epoch) == (99, 1)
     assert taken(it) == ({}, [])
     partitions[2].replica.log.state.log_end_offset = 8
@@ -87,7 +87,7 @@ def test_an_empty_log_sends_no_last_fetched_epoch() -> None:
 def test_a_removed_partition_is_forgotten_once_and_named_when_it_returns() -> None:
     it, partitions = followed(5, 6)
     it.next_request()
-    it.on_answered(99)
+    it.on_answered(99, takes_confirmations=True)
     assert it.remove(key(0))
     assert not it.remove(key(0))
     assert taken(it) == ({}, [0])
@@ -102,7 +102,7 @@ def test_a_removed_partition_is_forgotten_once_and_named_when_it_returns() -> No
 def test_a_partition_is_omitted_during_its_truncation() -> None:
     it, partitions = followed(5, 6)
     it.next_request()
-    it.on_answered(99)
+    it.on_answered(99, takes_confirmations=True)
     partitions[1].truncating = True
     it.dirty[key(1)] = None
     assert taken(it) == ({}, [1])
@@ -115,11 +115,11 @@ def test_a_partition_is_omitted_during_its_truncation() -> None:
 def test_the_session_epoch_wraps_to_one_and_a_reset_starts_again() -> None:
     it, _ = followed(5)
     it.next_request()
-    it.on_answered(0)  # the leader keeps no session
+    it.on_answered(0, takes_confirmations=False)  # the leader keeps no session
     assert (it.session_id, it.session_epoch) == (0, 0)
-    it.on_answered(99)
+    it.on_answered(99, takes_confirmations=True)
     it.session_epoch = 0x7FFFFFFF
-    it.on_answered(99)
+    it.on_answered(99, takes_confirmations=True)
     assert it.session_epoch == 1
     it.reset()
     assert taken(it) == ({0: 5}, [])
@@ -141,7 +141,7 @@ def test_more_partitions_than_fit_are_spread_over_several_requests() -> None:
             request = FetchRequest(max_wait_ms=0, min_bytes=1, topics=topics)
             frame = memoryview(b"".join(encode_request(request, 17, 1, "follower")))[4:]
             decode_request(read_request_header(frame), frame)
-            it.on_answered(99)
+            it.on_answered(99, takes_confirmations=True)
             sizes.append(len(topics))
             if not it.dirty:
                 break
@@ -175,7 +175,7 @@ def test_the_session_ends_up_with_all_followed_partitions_that_are_ready(
         for number in forgotten:
             session.pop(number, None)
         session.update(named)
-        it.on_answered(99)
+        it.on_answered(99, takes_confirmations=True)
 
     for _ in range(400):
         number = rng.randrange(30)
@@ -210,7 +210,7 @@ def test_discarded_records_are_requested_again_at_the_same_offset() -> None:
     """The leader considers them sent until the partition is named again."""
     it, partitions = followed(5, 6)
     it.next_request()
-    it.on_answered(99)
+    it.on_answered(99, takes_confirmations=True)
     it.leave_out(key(1))
     it.dirty[key(1)] = None
     partitions[0].replica.log.state.log_end_offset = 7
@@ -222,7 +222,7 @@ def test_discarded_records_are_requested_again_at_the_same_offset() -> None:
 def test_a_partition_leaves_the_session_until_it_is_stored() -> None:
     it, partitions = followed(5, 5, 5)
     taken(it)
-    it.on_answered(1)
+    it.on_answered(1, takes_confirmations=False)
     logs = [following.replica.log.state for following in partitions.values()]
     for number in (0, 1):
         logs[number].log_end_offset, logs[number].is_stored = 6, number == 1

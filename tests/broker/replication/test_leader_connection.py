@@ -16,7 +16,7 @@ RESPONSE = FetchResponse()
 class Follower:
     def __init__(self):
         world = SimpleNamespace(clock=RealClock(), random=None)
-        self.leader = LeaderConnection(1, world, SimpleNamespace(node_id=2))
+        self.leader = LeaderConnection(1, world, SimpleNamespace(node_id=2), lambda _pushed: None)
         self.leader._connection = SimpleNamespace(partial_bytes=0)
 
     async def times_late(self, answered_after, held_for):

@@ -93,7 +93,7 @@ def test_without_fetch_sessions_all_partitions_are_fetched_in_turn(
     for _ in range(5):
         ((topic,), _) = partitions.next_request()
         asked += [named.partition for named in topic.partitions]
-        partitions.on_answered(0)
+        partitions.on_answered(0, takes_confirmations=False)
         partitions.dirty[TOPIC_ID.int, 0] = None  # it receives records all the time
     assert asked == [*range(10)] * 2
 

@@ -58,7 +58,6 @@ def replica(number: int) -> LocalReplica:
         saved_start_offset=0,
         stored_offset=0,
         is_stored=True,
-        is_about_to_be_stored=False,
         hurry_sync=lambda: None,
         set_urgency=lambda _urgency: None,
         offline=None,

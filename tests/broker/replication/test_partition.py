@@ -197,6 +197,19 @@ def test_a_busy_follower_is_caught_up_as_of_its_previous_fetch() -> None:
     assert progress.lags(41, 200, LAG)
 
 
+@pytest.mark.parametrize(("confirms", "lags"), [(True, False), (False, True)])
+def test_a_distant_follower_is_caught_up_although_it_trails_several_pushes(confirms, lags):
+    progress = ReplicaProgress(caught_up_at=0)
+    written = 0
+    for second in range(1, 100):
+        progress.on_fetch(second, written, 0, 1, 10 * second, pushed_offset=10 * second - 10)
+        if confirms:
+            written = max(0, 10 * second - 30)
+            progress.on_written(second, written, leader_end=10 * second)
+        progress.on_stored(second, written, leader_end=10 * second)
+    assert progress.lags(100, 990, LAG) == lags
+
+
 @pytest.mark.parametrize(("syncs", "lags"), [("end three fetches later", False), ("hang", True)])
 def test_a_follower_that_fetches_ahead_is_caught_up_only_as_far_as_it_has_synced(syncs, lags):
     progress = ReplicaProgress(caught_up_at=0)
@@ -377,7 +390,7 @@ def test_only_a_follower_that_began_to_sync_in_the_isr_counts_as_stalled():
     assert core.stalled_followers(since=2.0, stored_offset=5) == [], "the leader is as slow"
     core.update(1.5, _state(1, isr=(1,), version=1), 10, 0)
     assert core.stalled_followers(since=2.0, stored_offset=10) == [2]
-    assert core.on_stored(3.0, 2, 52, 10, 10, 10)
+    assert core.on_confirmed(3.0, 2, 52, 10, 10, 10, 10)
     assert core.stalled_followers(since=4.0, stored_offset=10) == []
 
 

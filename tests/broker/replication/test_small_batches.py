@@ -79,30 +79,31 @@ async def test_the_remaining_batches_are_dropped_if_the_leader_changes(
 
 
 @pytest.mark.interpreted
-async def test_a_follower_confirms_a_small_batch_in_the_iteration_that_receives_it(
+async def test_a_follower_confirms_a_small_batch_in_the_turn_that_writes_it(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """A producer waits for that: the next fetch must not wait for another iteration."""
+    """A producer waits for that confirmation."""
     monkeypatch.setattr(MemoryDisk, "at_once", True)
     monkeypatch.setattr(log_directory, "LONG_WRITE", float("inf"))  # however busy this machine is
-    delayed = []
-    delays_fetch = copying.RecordCopier.delays_fetch
+    unconfirmed = []
+    take_push = copying.RecordCopier.take_push
 
-    def watched(self: copying.RecordCopier) -> bool:
-        delayed.append(delays_fetch(self))
-        return delayed[-1]
+    def watched(self: copying.RecordCopier, partitions) -> None:
+        take_push(self, partitions)
+        (following,) = self._followed.partitions.values()
+        self._turn_end.sync(lambda: unconfirmed.append(partitions[0].end - following.confirmed))
 
+    monkeypatch.setattr(copying.RecordCopier, "take_push", watched)
     async with Replicas(2) as replicas:
         replicas.create(1, 2)
         replicas.configure(write_caching="true")
         replicas.tell(1)
         replicas.tell(2)
         await replicas.produce(1, b"first", acks=-1)  # its file is made by the disk's queue
-        monkeypatch.setattr(copying.RecordCopier, "delays_fetch", watched)
+        unconfirmed.clear()
         for number in range(20):
             await replicas.produce(1, b"%d" % number, acks=-1)
-    assert len(delayed) >= 20
-    assert not any(delayed)
+    assert set(unconfirmed) == {0}
 
 
 @pytest.mark.interpreted

@@ -2,10 +2,9 @@
 
 import pytest
 
-from dev.support.logs import NOW, TOPIC_ID, Harness, batch, drain, settle
+from dev.support.logs import drain
 from dev.support.replicas import Replicas
 from dev.support.waiting import until
-from pegel_broker.log.durability import SyncUrgency
 from pegel_broker.log.journal import journal
 
 SMALL, LARGE = 100, 300_000
@@ -58,27 +57,3 @@ async def test_a_follower_syncs_at_once_while_a_consumer_waits():
         leader.expedite_followers(leader.purgatory.now(), 3600.0)
         await _written(replicas, LARGE, 1)
         await until(lambda: leader.log.high_watermark == 2)
-
-
-@pytest.mark.usefixtures("never_late")
-@pytest.mark.parametrize(
-    ("size", "urgency"), [(SMALL, SyncUrgency.UNAWAITED), (LARGE, SyncUrgency.AWAITED)]
-)
-async def test_no_fetch_waits_for_a_late_round_or_for_a_sync_of_segments(size, urgency):
-    harness = Harness()
-    manager = await harness.manager()
-    awaited, late = (manager.create("t", number, TOPIC_ID) for number in range(2))
-    for log in (awaited, late):
-        log.append_as_leader(batch(), 0, NOW)
-        await settle(log)
-    harness.queues.hold("log-journal")
-    awaited.append_as_leader(batch(), 0, NOW)
-    await until(lambda: awaited.is_about_to_be_stored)
-    late.state.durability.set_urgency(SyncUrgency.UNAWAITED)
-    late.append_as_leader(batch(size=size), 0, NOW)
-    await until(lambda: late.state.durability.written_offset == 2)
-    late.state.durability.set_urgency(urgency)
-    assert awaited.is_about_to_be_stored
-    assert not late.is_about_to_be_stored
-    harness.queues.release("log-journal")
-    await manager.close()

@@ -26,9 +26,7 @@ from pegel_broker.handlers.request import Answer, Handler, Request
 
 _HANDLERS: Final = handlers()
 # These requests continue a session, which knows their topics: see ``read_error``.
-_WITH_SESSION: Final = frozenset(
-    {ApiKey.FETCH, ApiKey.CONFIRM_STORED, ApiKey.SHARE_FETCH, ApiKey.SHARE_ACKNOWLEDGE}
-)
+_WITH_SESSION: Final = frozenset({ApiKey.FETCH, ApiKey.SHARE_FETCH, ApiKey.SHARE_ACKNOWLEDGE})
 
 
 def answer(request: Request[Message]) -> Answer:

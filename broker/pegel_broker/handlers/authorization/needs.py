@@ -216,7 +216,6 @@ NEEDS: Mapping[ApiKey, tuple[Need, ...] | NoRightNeeded] = {
     ),
     _A.DESCRIBE_NODES: _cluster(_O.DESCRIBE),
     _A.CHECK_REPLICA: _cluster(_O.ALTER),
-    _A.CONFIRM_STORED: _cluster(_O.CLUSTER_ACTION),
     _A.PAUSE_COMMITS: _cluster(_O.ALTER),
     _A.RESTORE_RECORDS: _cluster(_O.ALTER),
     _A.DESCRIBE_CREDENTIALS: _cluster(_O.ALTER),

@@ -347,7 +347,7 @@ class FollowerReader(FetchReader):
                 return result
             result.is_unawaited = not (replica.is_last_write_awaited or replica.is_awaited)
         progress = core.state.followers[follower]
-        if progress.is_ahead_of(item.fetch_offset, item.stored_offset, item.log_start_offset):
+        if progress.is_ahead_of(item.written_offset, item.stored_offset, item.log_start_offset):
             self.regressed.append(replica)
         self._acknowledge(item, replica, in_sync=in_sync)
         if core.high_watermark > committed:
@@ -378,10 +378,11 @@ class FollowerReader(FetchReader):
             self.now,
             plan.replica_id,
             plan.replica_epoch,
-            item.fetch_offset,
+            item.written_offset,
             item.log_start_offset,
             replica.log.state.log_end_offset,
             item.stored_offset,
+            item.fetch_offset,
         )
         if error:
             return
@@ -393,17 +394,28 @@ class FollowerReader(FetchReader):
             context.record_deletion.on_progress(replica)
 
 
-def on_follower_stored(
-    context: ReadContext, follower: int, broker_epoch: int, item: FetchItem
+def take_confirmed(
+    context: ReadContext,
+    follower: int,
+    broker_epoch: int,
+    item: FetchItem,
+    written_offset: int,
+    stored_offset: int,
 ) -> None:
-    """Take the acknowledgement of an item of a fetch session whose stored offset has risen."""
+    """Take a follower's acknowledgement for an item of its fetch session.
+
+    The item keeps the offsets, because the leader may read the item again.
+    """
+    before = item.written_offset
+    item.written_offset = written = min(written_offset, item.fetch_offset)
+    item.stored_offset = stored = min(stored_offset, written)
     replica = context.partitions.find(item)
     if replica is None or replica.check_follower(follower, item.current_leader_epoch):
         return
     core, now, end = replica.core, context.clock.monotonic(), replica.log.state.log_end_offset
-    if not core.on_stored(now, follower, broker_epoch, item.fetch_offset, end, item.stored_offset):
-        return  # The session has yet to read the item, and then takes its stored offset.
-    if item.stored_offset > core.high_watermark:
+    if not core.on_confirmed(now, follower, broker_epoch, before, end, written, stored):
+        return  # The session has yet to read the item, and then takes its offsets.
+    if stored > core.high_watermark:
         replica.advance()
     if core.is_out_of_sync(follower):
         context.isr.consider(replica)

@@ -89,6 +89,8 @@ class FetchRequest(Message, Generic[Requested]):
     rack_id: str = string("11+")
     # Only Pegel's followers send this. They check records that are marked ``is_unchecked``.
     takes_unchecked: bool = boolean("12+", tag=FIRST_OWN_TAG)
+    # Only Pegel's followers send this. While the fetch waits, the leader may push records to them.
+    takes_pushes: bool = boolean("12+", tag=FIRST_OWN_TAG + 1)
 
 
 class EpochEndOffset(Struct):
@@ -151,3 +153,5 @@ class FetchResponse(Message, Generic[Fetched]):
     session_id: int = int32("7+")
     responses: Fetched = array(FetchableTopicResponse, "0+", pre_encoded=True)
     node_endpoints: list[NodeEndpoint] = array(NodeEndpoint, "16+", tag=0)
+    # Only Pegel's followers get this. They may confirm their syncs between the session's fetches.
+    takes_confirmations: bool = boolean("12+", tag=FIRST_OWN_TAG)
