@@ -31,7 +31,7 @@ from pegel_broker.log.checkpoint_files import (
     decode_properties,
 )
 from pegel_broker.log.durability import SyncUrgency
-from pegel_broker.log.journal import journal
+from pegel_broker.log.journal import journal, writeback
 from pegel_broker.log.journal.format import BLOCK
 from pegel_broker.log.manager.open_directory import Identity, OpenOptions, open_directory
 from pegel_broker.log.progress import LoadProgress
@@ -97,6 +97,21 @@ async def test_the_appends_of_many_logs_share_one_flush():
             log.append_as_leader(batch(), 0, NOW)
         await settle(logs[-1])
     assert flushes == [JOURNAL]
+
+
+@pytest.mark.parametrize("settings", [None, CACHING])
+async def test_journaled_batches_are_written_back_in_steps_of_whole_pages(settings, monkeypatch):
+    monkeypatch.setattr(writeback, "STEP_BYTES", 30_000)
+    harness, manager, busy = await started(10, settings=settings)
+    steps = []
+    monkeypatch.setattr(harness.disk, "start_writeback", lambda *step: steps.append(step))
+    await write(manager.create("t", 1, TOPIC_ID), 10)
+    for _ in range(9):
+        await write(busy, 10_000)
+        await drain()
+    path = busy.state.segments.all[0].path()
+    pages = [] if settings else [7, 14, 22]
+    assert steps == [(path, count * 4096) for count in pages]
 
 
 async def test_a_large_append_is_written_only_once():

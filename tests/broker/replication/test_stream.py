@@ -69,6 +69,24 @@ async def test_a_push_is_not_taken_for_a_confirmation():
         assert [result.error for result in await asyncio.gather(*answers)] == [0, 0, 0]
 
 
+async def test_a_confirmation_leaves_out_records_that_came_during_its_sync():
+    async with Replicas(2) as replicas:
+        leader, follower = await _begin(replicas)
+        journal, offsets = follower.queues.named("log-journal"), follower.log.state.durability
+        journal.hold()
+        first = replicas.produce(1, b"in the round")
+        await until(lambda: offsets.entry_offset == 2)
+        follower.queues.hold("log-write")
+        second = replicas.produce(1, b"not even written")
+        await until(lambda: follower.log.log_end_offset == leader.log.stored_offset == 3)
+        journal.release()
+        await first
+        committed = leader.high_watermark
+        follower.queues.release("log-write")
+        await second
+        assert committed == 2
+
+
 @pytest.mark.usefixtures("endless_waits")
 async def test_a_follower_whose_disk_hangs_gets_a_bounded_amount():
     options = {"fetch_wait_max_ms": FOR_EVER_MS, "fetch_response_max_bytes": 50_000}

@@ -95,3 +95,12 @@ def test_a_missing_operation_is_no_failure(
 )
 def test_a_file_is_a_copy_only_on_evidence(noted, present, inodes_last, expected) -> None:
     assert is_copy(noted, present, inodes_last=inodes_last) is expected
+
+
+def test_starting_a_writeback_changes_nothing_and_raises_nothing(tmp_path):
+    path = tmp_path / "segment"
+    path.write_bytes(b"x" * 10_000)
+    for name, size in ((path, 8192), (path, 1 << 40), (tmp_path / "deleted", 4096)):
+        disk.RealDisk().start_writeback(str(name), size)
+    assert list(tmp_path.iterdir()) == [path]
+    assert path.read_bytes() == b"x" * 10_000
