@@ -185,4 +185,5 @@ def _response(
         responses=topics,
         node_endpoints=leader_endpoints(request, leaders, NodeEndpoint) if leaders else [],
         takes_confirmations=follower and resolved.session is not None,
+        pushes=0 if resolved.session is None else resolved.session.pushes,
     )

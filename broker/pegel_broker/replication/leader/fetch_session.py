@@ -92,6 +92,7 @@ class FetchSession:
     used_at: float = 0.0
     peer: str = ""
     size: int = 0
+    pushes: int = 0  # to a follower; see ``stream_frames.py``
     on_closed: Callable[[], None] | None = None
 
     def update(self, items: Sequence[FetchItem], forgotten: Iterable[Key]) -> SessionRequest:

@@ -155,3 +155,5 @@ class FetchResponse(Message, Generic[Fetched]):
     node_endpoints: list[NodeEndpoint] = array(NodeEndpoint, "16+", tag=0)
     # Only Pegel's followers get this. They may confirm their syncs between the session's fetches.
     takes_confirmations: bool = boolean("12+", tag=FIRST_OWN_TAG)
+    # The number of pushes in this session so far. The response continues after their records.
+    pushes: int = int64("12+", tag=FIRST_OWN_TAG + 1)
