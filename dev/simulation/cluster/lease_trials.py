@@ -166,6 +166,27 @@ def _firewall_rejects_leader(told: Story, random: Random) -> None:
         told.pass_time(2.0)
 
 
+def _pushes_arrive_after_an_election(told: Story, random: Random) -> None:
+    """A leader's last pushes are held up in the network until its followers have a new leader.
+
+    ``Observer`` sees if a follower takes these records of the old epoch.
+    """
+    cluster, manager = told.cluster, _node(told, 4).replicas
+    assert manager is not None
+    told.run(told.client.admin.create_topic("pushed", assignment={0: [4, 5, 1]}))
+    told.waits_for_writes(random.uniform(0.1, 0.3), topic="pushed")
+    links = [("n4", f"n{n}") for n in cluster.nodes if n != 4]
+    cut_for(cluster, links, FOR_EVER, CONTROLLER_PORT)
+    cut_for(cluster, links, random.uniform(2.2, 3.0), CLIENT_PORT)
+
+    async def write() -> None:
+        manager.produce("pushed", 0, batch(b"held up"), -1, 10_000)
+
+    _run_at(told, 4, write())
+    told.pass_time(2 * REPLACED_AFTER)
+    told.waits_for_writes(0.2, topic="pushed")
+
+
 def _leader_leaves_lagging_followers(told: Story, random: Random) -> None:
     """A leader is moved or stopped while in-sync followers lack records that it acknowledged."""
     cluster, admin, place = told.cluster, told.client.admin, TopicPartition("left", 0)
@@ -210,6 +231,7 @@ _TRIALS: dict[int, Callable[[Story, Random], None]] = {
     0: _leader_keeps_a_follower,
     1: _coordinator_wakes_up,
     2: _leader_hands_over_under_load,
+    3: _pushes_arrive_after_an_election,
     4: _leader_reads_old_responses,
     6: _firewall_rejects_leader,
     7: _leader_leaves_lagging_followers,
