@@ -23,7 +23,7 @@ def test_a_consumer_leaves_the_follower_in_its_rack_when_that_disk_is_full():
             async with told.client.consumer("t", **options) as consumer:
                 async for record in consumer:
                     values.append(record.value)
-                    if len(values) == 2:
+                    if len(values) == 3:
                         break
 
         told.write(b"before")
@@ -33,10 +33,11 @@ def test_a_consumer_leaves_the_follower_in_its_rack_when_that_disk_is_full():
         for path in [path for path in machine.disk.files if path.endswith("held-room")]:
             machine.disk.remove(path)
         machine.disk.fill(0)
-        told.write(b"after")
+        told.write(b"in its memory")
+        told.write(b"refused")
         assert told.cluster.reaches(consuming.done, lambda: told.pass_time(0.1), 30.0)
-        assert values == [b"before", b"after"]
-        assert machine.node.replicas.replica("t", 0).core.high_watermark == 1
+        assert values == [b"before", b"in its memory", b"refused"]
+        assert machine.node.replicas.replica("t", 0).log.log_end_offset == 2
 
 
 def fetch_at_follower(told, offset, follower=None):
