@@ -15,8 +15,10 @@ import pegel
 from dev.support.tiers import quick_first
 from dev.support.waiting import wait_until
 from pegel.cluster.outbox import MAX_LOSSES
+from pegel.consumer.commits.output_gate import OWNERS_TIME
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
+from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel.testing import LocalCluster
 from tests.client.consumer.group_members import fill
 from tests.client.consumer.simulated import read, simulated
@@ -47,25 +49,66 @@ async def test_the_flush_of_another_task_neither_takes_the_failure_nor_fails(sit
             await asyncio.gather(producer.flush())
 
 
-@pytest.mark.parametrize("has_ended", [False, True])
+@pytest.mark.parametrize("commit", ["batch", "manual"])
 @simulated
-async def test_a_consumer_commits_despite_the_failure_of_a_request(site, has_ended):
+async def test_commits_go_on_once_another_task_has_got_its_failure(site, commit):
     async def request():
         await has_order.wait()
         await producer.send_soon("receipts", TOO_LARGE)
-        await asyncio.sleep(0 if has_ended else 60)
+        await asyncio.sleep(OWNERS_TIME / 2)
+        assert await site.offsets() == {}
+        with pytest.raises(pegel.RecordTooLargeError):
+            await producer.flush()
 
-    producer, has_order = await _prepare(site), asyncio.Event()
-    requesting = asyncio.create_task(request())
-    async with site.member() as consumer:
+    has_order = asyncio.Event()
+    async with await _prepare(site) as producer, site.member(commit=commit) as consumer:
+        requesting = asyncio.create_task(request())
         await consumer.next_batch()
         has_order.set()
         await asyncio.sleep(1.0)
-        await read(consumer)
-    assert await site.offsets() == {0: 1}
+        await (consumer.commit(timeout=60) if commit == "manual" else read(consumer, 20))
+        assert (await site.offsets())[0] == 1
+        await requesting
+
+
+@simulated
+async def test_a_stream_of_failures_that_their_owners_get_does_not_stop_commits(site):
+    async def requests():
+        while True:
+            await producer.send_soon("receipts", TOO_LARGE)
+            await asyncio.sleep(1.0)
+            with suppress(pegel.RecordTooLargeError):
+                await producer.flush()
+
+    producer, tasks = await _prepare(site), []
+    async with site.member() as consumer:
+        for _ in range(3):
+            tasks.append(asyncio.create_task(requests()))
+            await asyncio.sleep(0.3)
+        await consumer.next_batch()
+        await asyncio.sleep(1.0)
+        await read(consumer, 2 * OWNERS_TIME)
+        assert await site.offsets() == {0: 1}
+    await end_tasks(tasks)
     with pytest.raises(pegel.RecordTooLargeError):
         await producer.close()
-    requesting.cancel()
+
+
+@pytest.mark.parametrize("commit", ["batch", "manual"])
+@simulated
+async def test_a_consumer_without_uncommitted_records_does_not_fail_for_others(site, commit):
+    producer = await _prepare(site)
+    async with site.member(commit=commit) as consumer:
+        await read(consumer)
+        await consumer.commit()
+        await asyncio.create_task(producer.send_soon("receipts", TOO_LARGE))
+        await asyncio.sleep(1.0)
+        await site.write(b"next", 0)
+        assert await read(consumer, 2 * OWNERS_TIME) == [b"next"]
+        await consumer.commit()
+    assert (await site.offsets())[0] == 2
+    with pytest.raises(pegel.RecordTooLargeError):
+        await producer.close()
 
 
 @simulated
@@ -83,30 +126,50 @@ async def test_the_failure_of_a_helper_holds_the_commit_back_although_another_ha
     assert await site.offsets() == {}
 
 
-@pytest.mark.parametrize("reader_sends", [False, True])
+@pytest.mark.parametrize("then", ["reads", "commits", "closes", "reads after the worker's end"])
 @simulated
-async def test_a_reader_that_only_flushes_does_so_for_its_workers(site, reader_sends):
+async def test_the_failure_of_a_worker_holds_the_commit_back(site, then):
     async def work():
+        await producer.send_soon("receipts", b"ready")
         await orders.get()
         await producer.send_soon("receipts", TOO_LARGE)
         orders.task_done()
-        await asyncio.sleep(30)
-        with pytest.raises(pegel.RecordTooLargeError):
-            await producer.flush()
+        if "end" not in then:
+            await asyncio.sleep(3 * OWNERS_TIME)
+            with pytest.raises(pegel.RecordTooLargeError):  # the reader has not taken it away
+                await producer.flush()
 
     producer, orders = await _prepare(site), asyncio.Queue()
     worker = asyncio.create_task(work())
-    with suppress(pegel.RecordTooLargeError):
-        async with site.member() as consumer:
-            orders.put_nowait(await consumer.next_batch())
-            if reader_sends:  # then the flush is for this record, and the other task is a request
-                await producer.send_soon("receipts", b"receipt")
-            await orders.join()
-            await producer.flush()
+    async with site.member(max_records=1) as consumer:
+        orders.put_nowait(await consumer.next_batch())
+        await orders.join()
+        await producer.send_soon("receipts", b"audit")
+        if then == "closes":
             await read(consumer)
-    assert await site.offsets() == ({0: 1} if reader_sends else {})
+        else:
+            with pytest.raises(pegel.RecordTooLargeError, match="another thread or task"):
+                await (consumer.commit() if then == "commits" else read(consumer, 2 * OWNERS_TIME))
+    assert await site.offsets() == {}
     await worker
     await producer.close()
+
+
+@simulated
+async def test_commits_resume_if_the_reader_reads_on_after_the_failure_of_a_worker(site):
+    async def work():
+        await producer.send_soon("receipts", TOO_LARGE)
+        await asyncio.Event().wait()
+
+    async with await _prepare(site) as producer, site.member() as consumer:
+        await consumer.next_batch()
+        worker = asyncio.create_task(work())
+        await asyncio.sleep(1.0)
+        with pytest.raises(pegel.RecordTooLargeError):
+            await read(consumer, 2 * OWNERS_TIME)
+        await read(consumer)
+        assert await site.offsets() == {0: 1}
+        await end_tasks([worker])
 
 
 @simulated

@@ -57,7 +57,7 @@ class Cluster:
         self.network = network  # encrypted if ``options.tls`` says so
         self.pool = ConnectionPool(network, clock, rng, options)
         self.metadata = Metadata(bootstrap, self.pool, clock, rng, options, known_brokers)
-        self.outbox = Outbox(clock)
+        self.outbox = Outbox()
 
     async def ask_any(
         self,

@@ -2,8 +2,7 @@
 
 A failure goes to the owner of its send: in a wait for the record, a callback, a flush or a read.
 Nobody else can take it. Once the owner has ended, the failure goes to whoever flushes or closes the
-producer (``Losses``), and also to the readers for which that owner may have worked (``Results``).
-A reader that leaves all sending to others learns of their failures in its own flush too.
+producer (``Losses``). Jobs and consumers follow the failures that concern them with ``Results``.
 """
 
 from __future__ import annotations
@@ -11,21 +10,21 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import dataclass, field
 from math import inf
 from typing import Protocol
 from weakref import WeakSet
 
 from pegel.cluster.owners import Owner, next_moment
 from pegel.errors import PegelError, with_outcome
-from pegel.runtime.clock import Clock
-from pegel.runtime.logging.limited_log import LimitedLog
 from pegel.text.plurals import counted
 
 _log = logging.getLogger("pegel.producer")
 
-# Failures that are kept separately, because a producer may never be flushed.
+# Beyond this number, similar failures are merged, because a producer may never be flushed.
 MAX_LOSSES = 256
 
+# Says whether the sends of an owner are meant.
 Whose = Callable[[Owner], bool]
 
 
@@ -51,10 +50,10 @@ class Loss:
     """Records of one owner that have failed together.
 
     Attributes:
-        records: how many of them have no callback, and have not been awaited.
-        received: the moment at which the owner got the error.
-        raised: the moment at which an heir got it; ``-inf`` if no heir needs it.
-        heirs: those who got the error in place of the owner.
+        records: how many of the records have no callback, and have not been awaited.
+        received: the moment at which the owner got the error; ``inf`` until then.
+        raised: the moment at which the first heir got the error; ``-inf`` if no heir needs it.
+        heirs: the other callers that have got the error. ``None`` stands for ``close``.
     """
 
     __slots__ = ("error", "heirs", "owner", "raised", "received", "records")
@@ -66,9 +65,16 @@ class Loss:
 
     @property
     def is_received(self) -> bool:
+        """Whether the owner has got the error, be it in a call or in a callback."""
         return not self.records or self.received < inf
 
+    @property
+    def is_settled(self) -> bool:
+        """Whether no later flush will raise the error."""
+        return self.is_received or (bool(self.heirs) and self.owner.has_ended)
+
     def on_raised(self, to: Owner | None) -> None:
+        """Note that a call of this owner raises the error."""
         if to is self.owner:
             self.received, self.raised = min(self.received, next_moment()), -inf
         else:
@@ -76,7 +82,7 @@ class Loss:
             self.heirs.append(to)
 
 
-def _error_of(losses: Sequence[Loss]) -> PegelError | None:
+def error_of(losses: Sequence[Loss]) -> PegelError | None:
     """Return one error for all of these losses."""
     if not losses:
         return None
@@ -98,7 +104,7 @@ class Losses:
         self._losses: list[Loss] = []
 
     def add(self, error: PegelError, owner: Owner, records: int) -> Loss:
-        """Count failed records. Subtract those that are awaited later from the returned loss."""
+        """Count failed records. If some are awaited later, subtract them from the returned loss."""
         loss = Loss(error, owner, 0)
         if records:
             loss = self._keep(loss)
@@ -109,10 +115,12 @@ class Losses:
         return loss
 
     def add_late(self, error: PegelError, owner: Owner, records: int, *, is_told: bool) -> None:
-        """Count records whose send has stopped waiting; only a flush that waits now raises them.
+        """Log the failure of records whose ``send`` has timed out or was cancelled.
+
+        Only a flush that is waiting at this moment raises the error.
 
         Args:
-            is_told: the send has timed out, so only its owner may still want to know the outcome.
+            is_told: the send has timed out, so the flush must be one of the same owner.
         """
         count = counted(records, "record")
         _log.error("%s not acknowledged after the program had stopped waiting: %s", count, error)
@@ -125,14 +133,10 @@ class Losses:
 
     def _prune(self) -> None:
         if len(self._losses) >= MAX_LOSSES:
-            self._losses = [
-                loss
-                for loss in self._losses
-                if not (loss.is_received or (loss.heirs and loss.owner.has_ended))
-            ]
+            self._losses = [loss for loss in self._losses if not loss.is_settled]
 
     def _keep(self, new: Loss) -> Loss:
-        """Keep ``new``, or return a loss that goes to the same caller if there are too many."""
+        """Keep ``new``. If there are too many, return an earlier loss for the same caller."""
         self._prune()
         if len(self._losses) >= MAX_LOSSES:
             has_ended = new.owner.has_ended
@@ -147,57 +151,58 @@ class Losses:
         return new
 
     def take(self, owner: Owner | None = None, since: float | None = None) -> PegelError | None:
-        """Return the error for the flush of ``owner``, or without one, for all failures.
+        """Return the error for a flush of ``owner``; without an owner, one for all failures.
 
         Args:
-            since: when the flush began. It also raises what another call has raised meanwhile.
+            since: the moment at which the flush began. The error includes the failures that
+                another call has raised since then.
         """
         began = next_moment() if since is None else since
-        is_for_workers = self._flushes_for_workers(owner)
 
         def is_due(loss: Loss) -> bool:
             if loss.owner is owner:
                 return loss.received > began
             if owner is not None and owner.is_job:
                 return loss.raised > began and loss.owner.may_have_helped(owner, owner.began)
-            if is_for_workers and not (loss.owner.is_job or loss.owner.has_ended):
-                return loss.received > began and owner not in loss.heirs
             return loss.raised > began and (owner is None or loss.owner.has_ended)
 
         due = [loss for loss in self._losses if loss.records and is_due(loss)]
         for loss in due:
             loss.on_raised(owner)
-        return _error_of(due)
-
-    def _flushes_for_workers(self, owner: Owner | None) -> bool:
-        """Whether this is a reader without sends of its own, whose flush can only be for others."""
-        if owner is None or owner.has_sent or self._outbox is None:
-            return False
-        return any(results.commits_for(owner) for results in list(self._outbox.dependents))
+        return error_of(due)
 
     def clear(self) -> None:
         self._losses = []
 
 
-class Results:
-    """The sends on which a consumer's commits, or a job, depend.
+@dataclass(slots=True)
+class FailedSend:
+    """A failure, as one job or consumer sees it.
 
-    These are the sends of the reader, and of the helpers that have ended. A thread or task that is
-    still running answers for its own sends.
-
-    Args:
-        wake: called after each failure that may concern the reader.
-        has_commits: without any, only the reader's own sends count.
+    Attributes:
+        owner: who made the send. A merged ``loss`` names only the first of its owners.
+        is_told: the job or the consumer's reader has got the error.
     """
 
-    def __init__(
-        self, outbox: Outbox, wake: Callable[[], None] = lambda: None, *, has_commits: bool = True
-    ) -> None:
-        self._outbox, self._wake, self._has_commits = outbox, wake, has_commits
+    owner: Owner
+    loss: Loss
+    moment: int = field(default_factory=next_moment)
+    is_told: bool = False
+
+
+class Results:
+    """The sends on which a job depends: those of its reader, and of helpers that have ended.
+
+    The reader is the job itself, or the thread or task that has taken the job from a queue.
+    """
+
+    def __init__(self, outbox: Outbox) -> None:
+        self._outbox = outbox
         self._reader: Owner | None = None
-        self._since = 0
+        self._since = 0  # the moment of the first read
         self._has_several_readers = False
-        self._failures: dict[tuple[Owner, Loss], bool] = {}  # whether the reader has got each
+        self._failures: list[FailedSend] = []
+        self._merge_at = MAX_LOSSES
         outbox.dependents.add(self)
 
     def on_read(self, reader: Owner) -> None:
@@ -207,44 +212,45 @@ class Results:
             self._has_several_readers = True
         self._reader = reader
 
-    def commits_for(self, reader: Owner) -> bool:
-        return self._has_commits and reader is self._reader
-
     def includes(self, owner: Owner) -> bool:
+        """Whether the sends of this owner may be results of what was read."""
         reader = self._reader
-        if reader is None or owner is reader or not self._has_commits:
+        if reader is None or owner is reader:
             return owner is reader
-        if self._has_several_readers or (reader.has_ended and not reader.is_job):
-            return not owner.is_job  # nothing shows to whom the records were passed on
+        if self._is_passed_on:
+            return not owner.is_job
         return owner.may_have_helped(reader, self._since)
 
+    @property
+    def _is_passed_on(self) -> bool:
+        """Whether one thread or task reads for another, and nothing shows for which."""
+        reader = self._reader
+        has_ended = reader is not None and reader.has_ended and not reader.is_job
+        return has_ended or self._has_several_readers
+
     def on_failure(self, owner: Owner, loss: Loss) -> None:
-        if len(self._failures) >= MAX_LOSSES:  # one failure that counts is enough
-            by_weight = sorted(
-                self._failures.items(),
-                key=lambda one: (not self.includes(one[0][0]), one[0][1].is_received or one[1]),
-            )
-            self._failures = dict(by_weight[: MAX_LOSSES // 2])
-        self._failures[owner, loss] = False
-        self._wake()
+        if len(self._failures) >= self._merge_at:
+            self._merge()
+        self._failures.append(FailedSend(owner, loss))
 
-    @property
-    def have_failed(self) -> bool:
-        """Whether a send has failed, and the reader has not gone on after its error yet."""
-        return bool(self._failures) and any(self.includes(owner) for owner, _ in self._failures)
+    def _merge(self) -> None:
+        """Keep one failure for each open loss, and the most serious one of the settled losses."""
+        kept: dict[Loss | None, FailedSend] = {}
+        for failed in sorted(self._failures, key=self._seriousness):
+            kept[None if failed.loss.is_settled else failed.loss] = failed
+        self._failures = sorted(kept.values(), key=lambda failed: failed.moment)
+        self._merge_at = len(kept) + max(len(kept), MAX_LOSSES)
 
-    def _due(self) -> list[tuple[Owner, Loss]]:
-        return [
-            (owner, loss)
-            for (owner, loss), is_told in self._failures.items()
-            if not (is_told or loss.is_received or self._reader in loss.heirs)
-            if self.includes(owner)
-        ]
+    def _seriousness(self, failed: FailedSend) -> tuple[bool, bool, int]:
+        return self._is_due(failed), self.includes(failed.owner), -failed.moment
 
-    @property
-    def is_due(self) -> bool:
-        """Whether ``take`` would return an error."""
-        return bool(self._failures and self._due())
+    def _is_untold(self, failed: FailedSend) -> bool:
+        """Whether neither the owner nor the reader has got the error."""
+        return not (failed.is_told or failed.loss.is_received or self._reader in failed.loss.heirs)
+
+    def _is_due(self, failed: FailedSend) -> bool:
+        """Whether the reader has to get the error now."""
+        return self._is_untold(failed) and self.includes(failed.owner)
 
     def take(self, *, is_raised: bool = True) -> PegelError | None:
         """Return the error that the reader has yet to get, if any.
@@ -255,34 +261,14 @@ class Results:
         """
         if not self._failures:
             return None
-        due = self._due()
-        self._failures.update(dict.fromkeys(due, True))
-        losses = list({loss: None for _, loss in due})
+        due = [failed for failed in self._failures if self._is_due(failed)]
+        for failed in due:
+            failed.is_told = True
+        losses = list({failed.loss: None for failed in due})
         for loss in losses:
             if is_raised or loss.owner is self._reader:
                 loss.on_raised(self._reader)
-        return _error_of(losses)
-
-    def take_for(self, caller: Owner) -> PegelError | None:
-        """As ``take``. Any other caller gets each error once, and leaves it for the reader."""
-        if self._reader is None or caller is self._reader or self._reader.has_ended:
-            return self.take()
-        losses = list({loss: None for _, loss in self._due() if caller not in loss.heirs})
-        for loss in losses:
-            loss.heirs.append(caller)
-        return _error_of(losses)
-
-    def forget(self) -> None:
-        """The reader goes on after ``take`` has returned no error."""
-        for owner, loss in self._failures:
-            is_unknown = not (loss.is_received or loss.heirs or owner.is_job or owner.has_ended)
-            if is_unknown and self._has_commits:
-                self._outbox.log.warning(
-                    "a send of another thread or task has failed, and commits do not wait until "
-                    "that one calls flush(): %s",
-                    loss.error,
-                )
-        self._failures = {}
+        return error_of(losses)
 
     async def settle(self) -> None:
         """Wait until these sends have been delivered, or have failed."""
@@ -294,8 +280,7 @@ class Results:
 class Outbox:
     """The open outputs of one client, and what depends on them."""
 
-    def __init__(self, clock: Clock) -> None:
-        self.log = LimitedLog(_log, clock)
+    def __init__(self) -> None:
         self._outputs: dict[Output, None] = {}
         self.dependents: WeakSet[Results] = WeakSet()
 

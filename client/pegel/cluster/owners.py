@@ -17,7 +17,7 @@ from pegel.runtime.processes.caller import current_caller
 
 _EXECUTOR = "concurrent.futures.thread"
 
-# Returns ever higher numbers, which tell what happened first.
+# A moment is a number from this counter. Unlike times, no two moments are equal.
 next_moment = count().__next__
 
 
@@ -25,27 +25,17 @@ class Owner:
     """A task, a thread, one call in a ``ThreadPoolExecutor``, or (without ``caller``) a job.
 
     Attributes:
-        began: the moment at which it first used a client.
-        has_sent: whether it has ever sent a record without waiting for the outcome.
-        starters: the owners that have started this task, directly or through others.
-            ``None`` for a thread, because nothing shows who has started one.
-        tracked_from: the moment from which the tasks that it starts can be recognized.
+        began: the moment at which the owner first used a client.
+        starters: the owners that have started this task, directly or through other tasks.
+            ``None`` for a thread, because nothing shows who has started a thread.
+        tracked_from: the tasks that this owner starts after this moment list it in ``starters``.
     """
 
-    __slots__ = (
-        "_caller",
-        "began",
-        "has_sent",
-        "is_job",
-        "is_running_job",
-        "starters",
-        "tracked_from",
-    )
+    __slots__ = ("_caller", "began", "is_job", "is_running_job", "starters", "tracked_from")
 
     def __init__(self, caller: object = None, starters: tuple[Owner, ...] | None = ()) -> None:
         self._caller: ref[Any] | None = None if caller is None else ref(caller)
         self.began, self.starters = next_moment(), starters
-        self.has_sent = False
         self.is_job = self.is_running_job = caller is None
         self.tracked_from: float = self.began if self.is_job else inf
 
@@ -57,7 +47,7 @@ class Owner:
         return not caller.is_alive() if isinstance(caller, threading.Thread) else caller.done()
 
     def may_have_helped(self, reader: Owner, since: int) -> bool:
-        """Whether this owner may have done a part of what ``reader`` began at that moment."""
+        """Whether this owner has ended, and may have worked on a job that began at ``since``."""
         if self.is_job or self.began < since or not self.has_ended:
             return False
         return self.starters is None or reader in self.starters or self.began < reader.tracked_from
@@ -68,8 +58,8 @@ class _ThisThread(threading.local):
 
 
 this_thread = _ThisThread()
-# Replaces the current task or thread: in a job, in a delivery callback, and in the event loop of
-# the synchronous client.
+# If set, this owner gets the sends instead of the current task or thread. It is set in a job, in a
+# delivery callback, and in the event loop of the synchronous client.
 sending_for: ContextVar[Owner | None] = ContextVar("sending_for", default=None)
 # The owner of this task, or else of the nearest task that has started it and has one.
 _inherited: ContextVar[Owner | None] = ContextVar("inherited_owner", default=None)
@@ -105,9 +95,12 @@ def current_owner() -> Owner:
 
 
 def owner_behind(call: object) -> Owner:
-    """As ``current_owner``; a task that runs only the code ``call`` acts for its starter.
+    """Like ``current_owner``, but return the starter of a task that runs nothing except ``call``.
 
-    ``gather``, ``shield`` and ``create_task`` make such tasks.
+    ``gather(producer.flush())`` makes such a task, and the flush is meant for whoever awaits it.
+
+    Args:
+        call: the code object of the method that is asking.
     """
     task: Any = asyncio.current_task()
     is_bare = task is not None and getattr(task.get_coro(), "cr_code", None) is call
@@ -115,6 +108,7 @@ def owner_behind(call: object) -> Owner:
 
 
 def is_executor(frame: FrameType | None) -> bool:
+    """Whether this frame runs the code of ``ThreadPoolExecutor`` itself."""
     return frame is not None and frame.f_globals.get("__name__") == _EXECUTOR
 
 

@@ -13,10 +13,10 @@ from contextlib import suppress
 from functools import partial
 from typing import Generic, cast
 
-from pegel.cluster.outbox import Results
 from pegel.cluster.owners import current_owner
 from pegel.config import ConsumerOptions
 from pegel.consumer.commits.group_offsets import GroupOffsets
+from pegel.consumer.commits.output_gate import ConsumerResults
 from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.consumer.group.session import GroupSession
 from pegel.consumer.group.standalone import StandaloneGroup
@@ -54,7 +54,7 @@ class Poller(Generic[K, V]):
         fetcher: Fetcher,
         buffer: FetchBuffer,
         group: GroupSession | StandaloneGroup | None,
-        results: Results,
+        results: ConsumerResults,
         deserializers: Deserializers[K, V] | None,
     ) -> None:
         self._lifecycle, self._subscription, self._progress = lifecycle, subscription, progress
@@ -180,7 +180,7 @@ class Poller(Generic[K, V]):
             if not self._lifecycle.is_stopped:
                 if group is not None:
                     group.offsets.gate.on_reading()
-                self._results.forget()
+                self._results.forget_told()
             while True:
                 if records is not None and buffer.is_filling(records, across=across):
                     await self._wait_while(partial(buffer.is_filling, records, across=across), ends)
@@ -195,6 +195,8 @@ class Poller(Generic[K, V]):
                 except TimeoutError:
                     break
         except PegelError:
+            if group is not None:  # the program has yet to deal with this error
+                group.offsets.gate.is_reading = False
             await asyncio.sleep(0)  # a caller that retries at once lets other tasks run
             raise
         finally:

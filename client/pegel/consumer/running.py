@@ -11,13 +11,13 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.ending import within_deadline
 from pegel.cluster.keep_alive import HeartbeatRunner
 from pegel.cluster.list_offsets import EARLIEST, LATEST
-from pegel.cluster.outbox import Results
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.choice import Choice
 from pegel.consumer.commits.group_offsets import GroupOffsets
 from pegel.consumer.commits.latest import Ends
 from pegel.consumer.commits.offsets import Keep
+from pegel.consumer.commits.output_gate import ConsumerResults
 from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.consumer.group.hooks import RebalanceCallbacks
 from pegel.consumer.group.session import GroupSession
@@ -71,8 +71,7 @@ class RunningConsumer(Generic[K, V]):
             fetcher, stats, cluster.clock, options=options, moved=self._on_moved
         )
         self._progress = progress
-        has_commits = options.group is not None and options.commit != "none"
-        self.results = Results(cluster.outbox, self._on_failed_send, has_commits=has_commits)
+        self.results = ConsumerResults(cluster.outbox, self._on_failed_send, self._has_uncommitted)
         new_offsets = partial(
             GroupOffsets,
             cluster=cluster,
@@ -135,6 +134,9 @@ class RunningConsumer(Generic[K, V]):
     def _on_failed_send(self) -> None:
         self._progress.interrupt()
         self.fetcher.wake_readers()
+
+    def _has_uncommitted(self) -> bool:
+        return self.group is not None and self.group.offsets.has_uncommitted()
 
     def _on_moved(self, state: PartitionState, before: int) -> None:
         if self.group is not None:

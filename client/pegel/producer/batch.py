@@ -56,8 +56,9 @@ class ProducerBatch:
         deadline: loop time at which the batch fails.
         done: the batch was acknowledged, was split, or has failed.
         error: why the batch failed.
-        owners: the index at which each run of one owner's records begins; ``owner`` has the last
-            run. Records without an owner are awaited by the call that has sent them.
+        owners: for each series of records with the same owner, its first index and that owner.
+            The owner is ``None`` if the call that has sent the records is waiting for them.
+        owner: the owner of the last series.
         is_sealed: the batch has been taken for a request, so its records cannot change any more.
         withdrawn: one bit for each record that is left out. The other records keep their indexes,
             and only they count in the batch's length.
@@ -142,9 +143,10 @@ class ProducerBatch:
         # One bit for each record whose error goes to a wait, or to a callback.
         self._awaited = self._called = 0
         self._late: list[tuple[Owner, int, bool]] = []  # see ``on_late``
-        self._losses: Losses | None = None  # the producer's, once the batch has failed
-        self._lost: list[tuple[Loss, int]] = []  # with the bits of the records that each counts
-        self._overdue = 0  # one bit for each record of which the program knows that it is late
+        self._losses: Losses | None = None  # set when the batch fails
+        # The reported losses, each with one bit for each record that it still counts.
+        self._lost: list[tuple[Loss, int]] = []
+        self._overdue = 0  # one bit for each record that the program knows to be late
         self.maybe_written = False
         self.unrefused = 0
         self.number = 0
@@ -159,8 +161,6 @@ class ProducerBatch:
         if owner is not self.owner:
             self.owner = owner
             self.owners.append((first, owner))
-            if owner is not None:
-                owner.has_sent = True
 
     def add(
         self, value: bytes | None, key: bytes | None, headers: Headers, timestamp: int, size: int
@@ -286,7 +286,7 @@ class ProducerBatch:
         self._report(bits, [])
 
     def on_late(self, first: int, count: int, owner: Owner, is_told: bool) -> None:
-        """The send of these records could not withdraw them; see ``Losses.add_late``."""
+        """A send has stopped waiting too late to withdraw its records; see ``Losses.add_late``."""
         bits = _bits(first, count)
         self._awaited |= bits
         self._overdue |= bits
@@ -294,7 +294,12 @@ class ProducerBatch:
         self._report(0, self._late[-1:])
 
     def _report(self, chosen: int, late: list[tuple[Owner, int, bool]]) -> None:
-        """If the batch has failed, tell the owners of the ``chosen`` bits, and of ``late``."""
+        """If the batch has failed, report some of its records to the producer's ``Losses``.
+
+        Args:
+            chosen: one bit for each record to report to its owner.
+            late: sends that have stopped waiting, as ``on_late`` has noted them.
+        """
         error, losses = self.error, self._losses
         if error is None or losses is None:
             return
@@ -325,7 +330,7 @@ class ProducerBatch:
             self._finish()
 
     def fail(self, error: PegelError, losses: Losses | None = None) -> None:
-        """Fail all records; ``losses`` gets those whose sends have returned."""
+        """Fail all records, and report those for which no call is waiting to ``losses``."""
         if not self.done:
             self.error, self._trace, self._losses = error, error.__traceback__, losses
             if self.callbacks is not None:

@@ -632,7 +632,6 @@ class Producer(Generic[K_contra, V_contra]):
             PegelError: the first failure of this thread, task or job, or of one that has ended,
                 unless a call or callback has received it. If a ``send`` has timed out or was
                 cancelled, and its record has failed before this call, that was logged instead.
-                A consumer's loop that sends nothing itself also gets the failures of its workers.
             RequestTimeoutError: not done within ``timeout`` seconds (by default, only the
                 ``delivery_timeout`` of each record limits the wait).
         """

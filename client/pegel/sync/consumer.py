@@ -187,8 +187,8 @@ class Consumer(Generic[K, V]):
             ConcurrentReadError: another thread or task is in a loop over this consumer.
             CorruptResponseError: a batch is damaged or malformed; the message says what to do.
             BrokerError: the partition cannot be read. ClosedError: the consumer is closed.
-            PegelError: a record that this reader has sent without waiting has failed. Automatic
-                commits resume if you read on.
+            PegelError: a send has failed that nobody has waited for, and that may be the result of
+                an earlier record. Automatic commits resume if you read on.
         """
         batch = self._prepared(self._inner._read_size)
         return self._read(self._inner.next_batch(timeout)) if batch is None else batch
@@ -241,7 +241,7 @@ class Consumer(Generic[K, V]):
         Without ``offsets``, everything returned so far counts as processed, including the current
         batch or record; if the loop then ends, a new loop does not get that batch or record again.
         In a rebalance callback, a batch or record that the reader has not finished is left out.
-        The commit first waits for the records that the reader has sent, and raises their failure.
+        The commit first waits for earlier sends, and raises a failure that no sender has got.
 
         Offsets of partitions that the group has revoked are left out with a warning, because their
         new owner may have committed higher ones. If such a partition has come back, that applies to

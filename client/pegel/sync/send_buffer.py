@@ -137,7 +137,11 @@ class SendBuffer(Caller):
         return self._portal.call(work(self.settle(timeout)))
 
     def flush(self, timeout: float | None) -> None:
-        """As ``Producer.flush``. An executor that runs nothing else acts for an unknown caller."""
+        """As ``Producer.flush``.
+
+        With ``executor.submit(producer.flush)`` or ``asyncio.to_thread(producer.flush)``, nothing
+        shows for whom the flush is meant, so it raises the failures of all owners.
+        """
         caller = sys._getframe(1).f_back  # ``None`` if ``atexit`` is calling
         owner = sending_for.get() if is_executor(caller) else thread_owner()
         flush = partial(self._producer._flush, owner, next_moment())

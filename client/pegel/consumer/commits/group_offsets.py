@@ -23,7 +23,6 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.ending import ClosingWait, current_ending
 from pegel.cluster.list_offsets import EARLIEST, LATEST
-from pegel.cluster.outbox import Results
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.commits.commit_hold import CommitHold
@@ -35,7 +34,7 @@ from pegel.consumer.commits.offsets import (
     not_deleted,
     not_in_time,
 )
-from pegel.consumer.commits.output_gate import OutputGate
+from pegel.consumer.commits.output_gate import ConsumerResults, OutputGate
 from pegel.consumer.commits.topic_ids import SendCommit, TopicIds, commit_unless_deleted, is_deleted
 from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.consumer.reading.progress import Progress, RewindPoint
@@ -73,7 +72,7 @@ class GroupOffsets:
         subscription: Subscription,
         progress: Progress,
         fetcher: Fetcher,
-        results: Results,
+        results: ConsumerResults,
         ends: Ends | None,
         transaction_wait: Callable[[], float],
     ) -> None:
@@ -104,6 +103,17 @@ class GroupOffsets:
 
     async def _all_committed(self, timeout: float) -> dict[TopicPartition, CommittedOffset]:
         return await fetch_offsets(self._coordinator, None, timeout=timeout, require_stable=False)
+
+    def has_uncommitted(self) -> bool:
+        """Whether the program has got records that a commit has yet to include."""
+        partitions = self._subscription.states
+        if self._auto is not None:
+            return self._progress.busy or any(
+                self._hold.holds(tp) or self.gate.holds(tp) for tp in partitions
+            )
+        return self._options.commit != "none" and any(
+            self._progress.uncommitted_from(tp) is not None for tp in partitions
+        )
 
     # -- where reading starts
 
