@@ -21,6 +21,7 @@ from pegel.errors import (
     RequestTimeoutError,
     is_better_reason,
     is_shut_out,
+    to_error_code,
 )
 from pegel.protocol.messages.metadata import MetadataRequest, MetadataResponse
 from pegel.protocol.schema import Message
@@ -58,6 +59,8 @@ class Cluster:
         self.pool = ConnectionPool(network, clock, rng, options)
         self.metadata = Metadata(bootstrap, self.pool, clock, rng, options, known_brokers)
         self.outbox = Outbox()
+        # By API key: the broker whose latest response to ``ask_any`` was a retriable error.
+        self._refused_by: dict[int, Endpoint] = {}
 
     async def ask_any(
         self,
@@ -71,6 +74,9 @@ class Cluster:
         last: Endpoint | None = None,
     ) -> M:
         """Ask one broker after another until one responds.
+
+        If the response has a retriable error, the caller decides whether to ask again, and such a
+        request then goes to another broker first.
 
         Args:
             purpose: use separate connections of this name.
@@ -92,6 +98,8 @@ class Cluster:
             shut = True
             untrusted: EncryptionError | None = None
             endpoints = self.metadata.endpoints(purpose)
+            if (refusing := self._refused_by.pop(request.api_key, None)) is not None:
+                await self._next_one_first(endpoints, refusing, purpose, wait / 3)
             if last is not None:
                 endpoints.sort(key=lambda endpoint: endpoint == last)
             if attempt_timeout is None:
@@ -132,6 +140,9 @@ class Cluster:
                 else:
                     if self.metadata.outage is not None:
                         self.metadata.outage.on_success(self.clock.monotonic())
+                    code = getattr(response, "error_code", 0)
+                    if code and to_error_code(code).retriable:
+                        self._refused_by[request.api_key] = endpoint
                     return response
             if untrusted is not None:
                 raise untrusted
@@ -143,6 +154,30 @@ class Cluster:
                 self.metadata.request_refresh()  # if that fails too, it reports an outage
             await asyncio.sleep(min(left, self.retry_pause(attempts)))
             attempts += 1
+
+    async def _next_one_first(
+        self, endpoints: list[Endpoint], refusing: Endpoint, purpose: str, timeout: float
+    ) -> None:
+        """Put the connected broker first that follows ``refusing`` in the order of node ids.
+
+        A broker that is cut off from the controller responds at once, and would otherwise stay
+        first for good. Each call connects to one more broker. A slow attempt to connect continues
+        in the background, so a broker that hangs does not hold up the retries.
+        """
+        pool = self.pool
+        brokers = [one for one in endpoints if one.node_id >= 0 and one != refusing]
+        if unconnected := [one for one in brokers if pool.ready(one, purpose) is None]:
+            with suppress(PegelError):
+                wait = min(timeout, self.options.retry_backoff)
+                await pool.reach(unconnected[0], purpose, timeout=wait)
+        usable = [
+            one
+            for one in brokers
+            if pool.ready(one, purpose) is not None and not self.metadata.is_suspected(one)
+        ]
+        if usable:
+            first = min(usable, key=lambda one: (one.node_id < refusing.node_id, one.node_id))
+            endpoints.sort(key=lambda endpoint: endpoint != first)
 
     async def _answering_first(self, endpoints: list[Endpoint], timeout: float) -> None:
         """Put a broker that responds now first, for requests that must not be sent twice."""

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.network.pool import Endpoint
 from pegel.errors import (
     AuthorizationError,
     PegelError,
@@ -22,8 +20,6 @@ from pegel.protocol.messages.init_producer_id import InitProducerIdRequest, Init
 
 # How long to wait for the first broker when any of them can respond, as a multiple of a stall.
 _FIRST_TURN = 4
-# Seconds without an id after which the brokers' usual order no longer applies.
-_STUCK_AFTER = 10.0
 
 
 class ProducerIds:
@@ -98,18 +94,16 @@ async def ask_identity(
     Raises:
         PegelError: an error that is not retriable; retriable ones are passed to ``on_error``.
     """
-    options, attempts, began = cluster.options, 0, cluster.clock.monotonic()
+    options, attempts = cluster.options, 0
     turn = _FIRST_TURN * options.stall
     request = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=60_000)
     while True:
-        is_stuck = cluster.clock.monotonic() - began > _STUCK_AFTER
         try:
             response = await cluster.ask_any(
                 request,
                 InitProducerIdResponse,
                 timeout=min(turn * len(cluster.metadata.endpoints()), options.request_timeout),
                 attempt_timeout=turn,
-                last=_broker_to_skip(cluster, attempts) if is_stuck else None,
             )
             if response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
                 raise AuthorizationError(
@@ -117,8 +111,6 @@ async def ask_identity(
                     f"`{allowing('write TOPIC')}`",
                     ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
                 )
-            if response.error_code == ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
-                await _connect_to_another_broker(cluster)
             check_result(response, "producer id")
             return ProducerIdentity(response.producer_id, response.producer_epoch)
         except UnsupportedVersionError as error:
@@ -135,22 +127,3 @@ async def ask_identity(
         await asyncio.sleep(cluster.retry_pause(attempts))
         attempts += 1
         turn = min(2 * turn, options.request_timeout)
-
-
-def _broker_to_skip(cluster: Cluster, attempts: int) -> Endpoint | None:
-    """Name each broker in turn. One that is cut off responds at once, and never has an id."""
-    brokers = cluster.metadata.view.brokers
-    return brokers[sorted(brokers)[attempts % len(brokers)]] if brokers else None
-
-
-async def _connect_to_another_broker(cluster: Cluster) -> None:
-    """Let retries reach one more broker, because ``ask_any`` chooses among the connected ones.
-
-    While no controller is active, only some brokers may have producer ids left. A slow attempt to
-    connect continues in the background, so a broker that hangs does not hold up the retries.
-    """
-    for broker in cluster.metadata.endpoints():
-        if broker.node_id >= 0 and cluster.pool.ready(broker) is None:
-            with suppress(PegelError):
-                await cluster.pool.reach(broker, timeout=cluster.options.retry_backoff)
-            return
