@@ -124,7 +124,7 @@ async def _administrate(cluster: FakeCluster, client: AsyncClient) -> None:
     await client.send("t", b"x")
     await admin.list_groups()
     await admin.describe_groups(["g"])
-    await admin._lag_if_any("g", seconds=True)
+    await admin.group_lag("g", seconds=True, missing_ok=True)
     await admin.delete_group("g")
     await client.delete_topic("u")
 

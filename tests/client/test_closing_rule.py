@@ -81,7 +81,7 @@ class Commit(Pending):
         await self.part.next_batch(0)
 
     async def result(self):
-        offsets = (await self.site.client.admin._offsets_if_any(self.name)).values()
+        offsets = (await self.site.client.admin.group_offsets(self.name, missing_ok=True)).values()
         is_stored = any(committed.offset for committed in offsets)
         return ("stored" if is_stored else "not stored") + await self.membership()
 

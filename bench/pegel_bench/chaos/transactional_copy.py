@@ -105,7 +105,7 @@ class TransactionalCopy(Background):
         return [(self._source, partition) for partition in range(self._partitions)]
 
     async def _committed(self, client: pegel.AsyncClient) -> dict[Place, int]:
-        offsets = await client.admin._offsets_if_any(self._source)
+        offsets = await client.admin.group_offsets(self._source, missing_ok=True)
         return {(place.topic, place.partition): found.offset for place, found in offsets.items()}
 
     # -- producers

@@ -118,7 +118,7 @@ class Churn:
                 groups = [listing.group for listing in await admin.list_groups()]
                 await admin.describe_groups(groups)
                 for group in groups:
-                    await admin._offsets_if_any(group)
+                    await admin.group_offsets(group, missing_ok=True)
                 self._counts.polls += 1
             await asyncio.sleep(POLL_PAUSE)
 

@@ -210,7 +210,7 @@ class Load:
                     if batch.offsets[0] > member.reached[batch.partition]:
                         start = (await consumer.beginning_offsets())[place]
                     member.take(batch.partition, batch.offsets, start)
-        committed = await client.admin._offsets_if_any(GROUP, timeout=TIMEOUT)
+        committed = await client.admin.group_offsets(GROUP, missing_ok=True, timeout=TIMEOUT)
         for partition, reached in enumerate(member.reached):
             found = committed.get(TopicPartition(LOG, partition), CommittedOffset(0)).offset
             if found != reached:
@@ -241,7 +241,7 @@ class Load:
             client.producer(transactional_id=COPIES, delivery_timeout=TIMEOUT) as producer,
             client.consumer(LOG, group=COPIES, offset_reset="earliest") as consumer,
         ):
-            for place, found in (await client.admin._offsets_if_any(COPIES)).items():
+            for place, found in (await client.admin.group_offsets(COPIES, missing_ok=True)).items():
                 reached[place.partition] = found.offset
             while time.monotonic() < leaves_at:
                 batch = await consumer.next_batch(timeout=0.5)

@@ -208,44 +208,36 @@ class GroupAdmin(AdminBase):
         group: str,
         partitions: Sequence[TopicPartition | tuple[str, int]] | None = None,
         *,
+        missing_ok: bool = False,
         timeout: float | None = None,
     ) -> dict[TopicPartition, CommittedOffset]:
         """Return a group's committed offsets, all or for ``partitions``.
 
         In a share group, these are its start offsets: everything before them is done.
 
+        Args:
+            missing_ok: a group or partition that does not exist has no offsets, and is no error.
+
         Raises:
             GroupNotFoundError, TopicNotFoundError, PegelError.
         """
         chosen = None if partitions is None else [TopicPartition(*p) for p in partitions]
-        found = await self._offsets_if_any(group, chosen, timeout=timeout)
-        if not found:
-            await self.describe_group(group, timeout=timeout)
-        if without := set(chosen or ()).difference(found):
-            known, _ = await self._existing(without, self._timeout(timeout), whole_topics=False)
-            if missing := without.difference(known):
-                raise broker_error(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, str(min(missing)))
-        return found
-
-    async def _offsets_if_any(
-        self,
-        group: str,
-        partitions: Sequence[TopicPartition | tuple[str, int]] | None = None,
-        *,
-        timeout: float | None = None,
-    ) -> dict[TopicPartition, CommittedOffset]:
-        """As ``group_offsets``, for callers to whom a missing group is one without offsets."""
-        chosen = None if partitions is None else [TopicPartition(*p) for p in partitions]
         coordinator = Coordinator(self._cluster, group)
         wait = self._timeout(timeout)
-        found = await fetch_offsets(coordinator, chosen, timeout=wait, require_stable=False)
-        if found:
-            return found
-        return {
+        found = await fetch_offsets(coordinator, chosen, timeout=wait, require_stable=False) or {
             tp: CommittedOffset(start)
             for tp, start in (await self._positions_of_other_kinds(group, wait)).items()
             if chosen is None or tp in chosen
         }
+        if missing_ok:
+            return found
+        if not found:
+            await self.describe_group(group, timeout=timeout)
+        if without := set(chosen or ()).difference(found):
+            known, _ = await self._existing(without, wait, whole_topics=False)
+            if missing := without.difference(known):
+                raise broker_error(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, str(min(missing)))
+        return found
 
     async def _positions_of_other_kinds(
         self, group: str, timeout: float
@@ -371,7 +363,12 @@ class GroupAdmin(AdminBase):
                 raise broker_error(number, f"offsets of group {group!r}", needs=needs, name=name)
 
     async def group_lag(
-        self, group: str, *, seconds: bool = False, timeout: float | None = None
+        self,
+        group: str,
+        *,
+        seconds: bool = False,
+        missing_ok: bool = False,
+        timeout: float | None = None,
     ) -> list[PartitionLag]:
         """A group's lag, for the partitions that it reads or has committed offsets for.
 
@@ -380,24 +377,19 @@ class GroupAdmin(AdminBase):
         Args:
             seconds: also find the age of the oldest unread record, which requires reading it, and
                 for how long it has waited.
+            missing_ok: a group that does not exist has no lag, and is no error.
 
         Raises:
             GroupNotFoundError. PegelError: the offsets cannot be read.
         """
-        lags = await self._lag_if_any(group, seconds=seconds, timeout=timeout)
-        if not lags:
+        attempt = partial(self._group_lag, group, seconds)
+        lags = await despite_moves(self._cluster, attempt, self._timeout(timeout))
+        if not (lags or missing_ok):
             await self.describe_group(group, timeout=timeout)
         return lags
 
-    async def _lag_if_any(
-        self, group: str, *, seconds: bool = False, timeout: float | None = None
-    ) -> list[PartitionLag]:
-        """As ``group_lag``, but a missing group has no lag."""
-        attempt = partial(self._group_lag, group, seconds)
-        return await despite_moves(self._cluster, attempt, self._timeout(timeout))
-
     async def _group_lag(self, group: str, seconds: bool, wait: float) -> list[PartitionLag]:
-        committed = await self._offsets_if_any(group, timeout=wait)
+        committed = await self.group_offsets(group, missing_ok=True, timeout=wait)
         described = (await self.describe_groups([group], timeout=wait)).get(group)
         wanted = set(committed)
         for member in () if described is None else described.members:

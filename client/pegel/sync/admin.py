@@ -428,17 +428,23 @@ class Admin:
         group: str,
         partitions: Sequence[TopicPartition | tuple[str, int]] | None = None,
         *,
+        missing_ok: bool = False,
         timeout: float | None = None,
     ) -> dict[TopicPartition, CommittedOffset]:
         """Return a group's committed offsets, all or for ``partitions``.
 
         In a share group, these are its start offsets: everything before them is done.
 
+        Args:
+            missing_ok: a group or partition that does not exist has no offsets, and is no error.
+
         Raises:
             GroupNotFoundError, TopicNotFoundError, PegelError.
         """
         return self._portal.call(
-            self._inner.group_offsets(group, collected(partitions), timeout=timeout)
+            self._inner.group_offsets(
+                group, collected(partitions), missing_ok=missing_ok, timeout=timeout
+            )
         )
 
     def alter_group_offsets(
@@ -478,7 +484,12 @@ class Admin:
         )
 
     def group_lag(
-        self, group: str, *, seconds: bool = False, timeout: float | None = None
+        self,
+        group: str,
+        *,
+        seconds: bool = False,
+        missing_ok: bool = False,
+        timeout: float | None = None,
     ) -> list[PartitionLag]:
         """A group's lag, for the partitions that it reads or has committed offsets for.
 
@@ -487,11 +498,14 @@ class Admin:
         Args:
             seconds: also find the age of the oldest unread record, which requires reading it, and
                 for how long it has waited.
+            missing_ok: a group that does not exist has no lag, and is no error.
 
         Raises:
             GroupNotFoundError. PegelError: the offsets cannot be read.
         """
-        return self._portal.call(self._inner.group_lag(group, seconds=seconds, timeout=timeout))
+        return self._portal.call(
+            self._inner.group_lag(group, seconds=seconds, missing_ok=missing_ok, timeout=timeout)
+        )
 
     def describe_quorum(self, *, timeout: float | None = None) -> QuorumDescription:
         """The controllers, their progress in the metadata log, and which one leads.

@@ -50,7 +50,8 @@ class Group:
 
     async def prepare(self, client: pegel.AsyncClient) -> None:
         """No single disk may lose what members were told."""
-        await client.admin._offsets_if_any(GROUP, timeout=10.0)  # creates the coordinator's topic
+        # This creates the coordinator's topic.
+        await client.admin.group_offsets(GROUP, missing_ok=True, timeout=10.0)
         await client.admin.alter_config(
             ConfigResourceType.TOPIC, GROUPS.topic, {"min.insync.replicas": 2}, timeout=10.0
         )

@@ -82,7 +82,8 @@ class Jobs:
             "errors.deadletterqueue.copy.record.enable": "true",
         }
         await client.admin.alter_config(ConfigResourceType.GROUP, GROUP, settings, timeout=10.0)
-        await client.admin._offsets_if_any(GROUP, timeout=10.0)  # creates the coordinator's topic
+        # This creates the coordinator's topic.
+        await client.admin.group_offsets(GROUP, missing_ok=True, timeout=10.0)
 
     def start(self) -> list[asyncio.Task[None]]:
         tasks = []

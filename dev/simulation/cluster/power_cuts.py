@@ -109,7 +109,7 @@ def _watch_offset(site: DisasterSite, group: str, end: int) -> None:
 
     async def ask(delay: float) -> None:
         await asyncio.sleep(delay)
-        found = await client.admin._offsets_if_any(group, [PLACE])
+        found = await client.admin.group_offsets(group, [PLACE], missing_ok=True)
         expect(site, "a group skips new records", found[PLACE].offset, end)
 
     async def ask_often() -> None:
@@ -238,7 +238,9 @@ def sole_replica_returns_late(site: DisasterSite) -> None:
     site.do(site.client.admin.alter_group_offsets("billing", {place: 2}))
     cut_power(site, loses="sole", late=late)
     loop, client, _ = site.cluster.client("billing")
-    asking = loop.start(client.admin._offsets_if_any("billing", [place], timeout=120.0))
+    asking = loop.start(
+        client.admin.group_offsets("billing", [place], missing_ok=True, timeout=120.0)
+    )
     site.wait(40.0)
     site.switch_on(late)
     site.until("the response", asking.done)

@@ -30,7 +30,7 @@ def commit(site: DisasterSite, group: str, offset: int) -> None:
 
 
 def committed(site: DisasterSite, group: str) -> int | None:
-    found = site.do(site.client.admin._offsets_if_any(group, [PLACE])).get(PLACE)
+    found = site.do(site.client.admin.group_offsets(group, [PLACE], missing_ok=True)).get(PLACE)
     return None if found is None else int(found.offset)
 
 

@@ -52,7 +52,7 @@ class Copying:
         await client.create_topic(OUT, partitions=OUT_PARTITIONS, replication=3, config=config)
         async with client.producer(transactional_id="first"):  # creates the coordinator's topic
             pass
-        await client.admin._offsets_if_any(COPIERS, timeout=10.0)
+        await client.admin.group_offsets(COPIERS, missing_ok=True, timeout=10.0)
         for kind in (GROUPS, TRANSACTIONS):
             await client.admin.alter_config(
                 ConfigResourceType.TOPIC, kind.topic, {"min.insync.replicas": 2}, timeout=10.0
@@ -218,7 +218,7 @@ class Copying:
                 if batch is not None:
                     final = self.ledger.final[batch.topic, batch.partition]
                     final.extend(zip(batch.offsets, batch.values, strict=True))  # type: ignore[arg-type]
-        offsets = await client.admin._offsets_if_any(COPIERS, timeout=20.0)
+        offsets = await client.admin.group_offsets(COPIERS, missing_ok=True, timeout=20.0)
         for place, committed in offsets.items():
             self.ledger.group_final[place.topic, place.partition] = committed.offset
 

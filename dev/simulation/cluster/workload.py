@@ -314,7 +314,7 @@ async def _until_answered(
 async def read_group(cluster: Cluster, client: pegel.AsyncClient) -> None:
     """The committed offsets of the group, if it exists."""
     if cluster.history.group_reads:
-        offsets = await client.admin._offsets_if_any(GROUP, timeout=20.0)
+        offsets = await client.admin.group_offsets(GROUP, missing_ok=True, timeout=20.0)
         for place, committed in offsets.items():
             cluster.history.group_final[place.topic, place.partition] = committed.offset
 

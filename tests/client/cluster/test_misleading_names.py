@@ -153,7 +153,7 @@ CALLS = {
     "consume": _consume,
     "join": _join,
     "work": _work,
-    "group offsets": lambda client: client.admin._offsets_if_any("g"),
+    "group offsets": lambda client: client.admin.group_offsets("g", missing_ok=True),
     "list offsets": lambda client: client.admin.list_offsets({_SINGLE: -1}),
     "delete": lambda client: client.admin.delete_records({_SINGLE: 1}),
 }

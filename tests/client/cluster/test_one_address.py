@@ -9,7 +9,7 @@ from dev.support.fake_broker import FakeCluster
 from tests.client.consumer.simulated import simulated
 
 CALLS = {
-    "group": lambda client: client.admin._offsets_if_any("g"),
+    "group": lambda client: client.admin.group_offsets("g", missing_ok=True),
     "state": lambda client: client.state.get("key"),
     "reassignments": lambda client: client.admin.list_reassignments(),
     "record": lambda client: client.send("orders", b"order"),
@@ -22,7 +22,7 @@ async def test_any_first_call_discovers_the_other_brokers(site, call):
     async with site.new_client("n2") as client:
         await CALLS[call](client)
         await site.kill(2)
-        assert await client.admin._offsets_if_any("g") == {}
+        assert await client.admin.group_offsets("g", missing_ok=True) == {}
 
 
 async def test_the_heartbeat_thread_knows_the_brokers_of_its_client():

@@ -45,7 +45,7 @@ class Site:
                 await client.send_many(topic, [value] * count, partition=partition)
 
     async def offsets(self):
-        found = await self.client.admin._offsets_if_any("g")
+        found = await self.client.admin.group_offsets("g", missing_ok=True)
         return {tp.partition: committed.offset for tp, committed in found.items()}
 
     async def kill(self, node):

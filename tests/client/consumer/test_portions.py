@@ -51,8 +51,8 @@ async def test_a_client_with_more_partitions_than_fit_into_a_request(
                     assert batch is not None
                     read.add(batch.topic)
                 await consumer.next_batch(timeout=0.01)  # came back: the last batch is finished
-            offsets = await client.admin._offsets_if_any(
-                "g", [TopicPartition(t, 0) for t in topics]
+            offsets = await client.admin.group_offsets(
+                "g", [TopicPartition(t, 0) for t in topics], missing_ok=True
             )
             assert {tp: at.offset for tp, at in offsets.items()} == {
                 TopicPartition(topic, 0): 1 for topic in topics

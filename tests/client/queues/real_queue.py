@@ -33,7 +33,9 @@ class RealQueue:
         return [(record.value, dict(record.headers)) for record in records]
 
     async def left(self) -> int:
-        return sum(lag.records or 0 for lag in await self.client.admin._lag_if_any("g"))
+        return sum(
+            lag.records or 0 for lag in await self.client.admin.group_lag("g", missing_ok=True)
+        )
 
 
 def crash(client: pegel.AsyncClient) -> None:

@@ -71,14 +71,14 @@ async def test_jobs_that_a_group_at_the_end_has_skipped_are_explained() -> None:
         await real.client.send_many("jobs", [b"early", b"early"])
         async with real.client.queue("jobs", group="g") as queue:
             first = asyncio.ensure_future(anext(queue))
-            while not any(lag.committed for lag in await admin._lag_if_any("g")):
+            while not any(lag.committed for lag in await admin.group_lag("g", missing_ok=True)):
                 await asyncio.sleep(0.01)
             await real.client.send("jobs", b"late")
             job = await first
             assert job.value == b"late"
             job.accept()
             group = await admin.describe_group("g")
-        how, skipped = explain_share_group(group, await admin._lag_if_any("g"))
+        how, skipped = explain_share_group(group, await admin.group_lag("g", missing_ok=True))
         assert how.text.endswith("no jobs are left")
         assert skipped.text.startswith("it has skipped 2 jobs written before its first worker")
 

@@ -57,7 +57,7 @@ async def working(real: RealQueue, handler: Any, **options: Any) -> AsyncIterato
 
 async def drained(real: RealQueue) -> None:
     """Wait until the group has begun, and has nothing left."""
-    while not await real.client.admin._offsets_if_any("g") or await real.left():
+    while not await real.client.admin.group_offsets("g", missing_ok=True) or await real.left():
         await asyncio.sleep(0.01)
 
 

@@ -93,7 +93,7 @@ async def test_the_coordinator_is_killed_while_eight_consume(cluster: LocalClust
         await feed(200)
         await until_read(200 * PARTITIONS)
         coordinator = (await client.admin.describe_group(name)).coordinator
-        before = await client.admin._offsets_if_any(name)
+        before = await client.admin.group_offsets(name, missing_ok=True)
         assert before
         feeding = asyncio.create_task(feed(300))
         cluster.kill(coordinator)
@@ -103,7 +103,7 @@ async def test_the_coordinator_is_killed_while_eight_consume(cluster: LocalClust
             group = await client.admin.describe_group(name)
             assert group.coordinator != coordinator
             assert len(group.members) == MEMBERS
-            after = await client.admin._offsets_if_any(name)
+            after = await client.admin.group_offsets(name, missing_ok=True)
             assert all(after[tp].offset >= o.offset for tp, o in before.items())
         finally:
             cluster.restart(coordinator)
@@ -112,7 +112,7 @@ async def test_the_coordinator_is_killed_while_eight_consume(cluster: LocalClust
         assert {tp: sorted(set(o)) for tp, o in reading.read.items()} == {
             TopicPartition(name, i): list(range(500)) for i in range(PARTITIONS)
         }
-        final = await client.admin._offsets_if_any(name)
+        final = await client.admin.group_offsets(name, missing_ok=True)
         assert {tp: CommittedOffset(o.offset) for tp, o in final.items()} == {
             TopicPartition(name, i): CommittedOffset(500) for i in range(PARTITIONS)
         }

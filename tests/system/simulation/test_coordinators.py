@@ -47,7 +47,7 @@ def commit(told: Story, group: str, topic: str, offset: int) -> None:
 
 
 def committed(told: Story, group: str) -> dict[tuple[str, int], int]:
-    work = told.client.admin._offsets_if_any(group, timeout=60.0)
+    work = told.client.admin.group_offsets(group, missing_ok=True, timeout=60.0)
     return {tp: found.offset for tp, found in told.cluster.complete(told.loop, work, 61.0).items()}
 
 

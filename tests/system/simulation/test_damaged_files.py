@@ -209,7 +209,7 @@ class Site:
         assert {value for _, value in compacted} == {*self.committed}
         for number in range(ROUNDS):
             offsets = self.told.run(
-                self.client.admin._offsets_if_any(f"g{number}", timeout=60), 90.0
+                self.client.admin.group_offsets(f"g{number}", missing_ok=True, timeout=60), 90.0
             )
             assert [committed.offset for committed in offsets.values()] == [3]
 

@@ -109,7 +109,7 @@ def test_calls_that_only_read_outlast_the_death_of_a_broker(failure, node):
                 "transactions": admin.list_transactions(**wait),
                 "described groups": admin.describe_groups(NAMES, **wait),
                 "described transactions": admin.describe_transactions(NAMES, **wait),
-                "lag": admin._lag_if_any(OLDEST, seconds=True, **wait),
+                "lag": admin.group_lag(OLDEST, seconds=True, missing_ok=True, **wait),
                 "activity": admin.group_activity(OLDEST, **wait),
                 "hanging": search(admin, (), 15.0),
                 "producers": admin.describe_producers([PLACE, (GROUPS.topic, 1)], **wait),

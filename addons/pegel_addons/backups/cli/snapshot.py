@@ -130,7 +130,7 @@ async def _offsets_of(
     if _is_share(group):
         positions = await share_positions(client._cluster, group.group, timeout)
         return tuple(GroupOffset(*tp, at.start, "") for tp, at in positions.items())
-    found = await client.admin._offsets_if_any(group.group, timeout=timeout)
+    found = await client.admin.group_offsets(group.group, missing_ok=True, timeout=timeout)
     return tuple(GroupOffset(*tp, o.offset, o.metadata) for tp, o in sorted(found.items()))
 
 

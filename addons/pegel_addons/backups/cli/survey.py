@@ -129,7 +129,7 @@ async def _groups(
         if is_share:
             placed = await share_positions(client._cluster, group.group, timeout)
         else:
-            placed = await client.admin._offsets_if_any(group.group, timeout=timeout)
+            placed = await client.admin.group_offsets(group.group, missing_ok=True, timeout=timeout)
         return ExistingGroup(len(group.members), is_share, frozenset(placed))
 
     described = await client.admin.describe_groups(names, timeout=timeout)

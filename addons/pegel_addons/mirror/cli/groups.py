@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
 from enum import Enum
+from functools import partial
 from typing import NamedTuple
 
 from pegel.batches import BatchFetcher
@@ -92,7 +93,7 @@ class GroupTranslator:
             for listed in groups
             if listed.type.lower() != "share" and matches(listed.group, patterns)
         ]
-        found = await each(names, admin._offsets_if_any)
+        found = await each(names, partial(admin.group_offsets, missing_ok=True))
         offsets: dict[str, Offsets] = dict(zip(names, found, strict=True))
         are_all_named = offsets.keys() >= set(patterns)
         if are_all_named or not why_incomplete:
@@ -153,7 +154,9 @@ class GroupTranslator:
         plan = Takeover({}, [missing] if missing else unmatched_groups(route, translated))
         followed, self._followed = self._followed, {}
         for group, found in translated.items():
-            now = await self._destination.admin._offsets_if_any(group) if found else {}
+            now = (
+                await self._destination.admin.group_offsets(group, missing_ok=True) if found else {}
+            )
             ours = self._followed[group] = followed.get(group, {})
             changed, problems = {}, []
             for tp, there in sorted(found.items()):

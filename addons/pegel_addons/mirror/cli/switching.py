@@ -235,7 +235,7 @@ class Switch:
     async def _require_exact(
         self, group: str, translated: Mapping[TopicPartition, Translated]
     ) -> None:
-        now = await self._seen.destination.admin._offsets_if_any(group)
+        now = await self._seen.destination.admin.group_offsets(group, missing_ok=True)
         for tp, there in translated.items():
             committed = now[there.tp].offset if there.tp in now else -1
             if there.accuracy is Accuracy.DELETED:

@@ -164,7 +164,7 @@ async def _group(client: AsyncClient, given: Arguments) -> Told:
     name = given.text("group")
     found, lags = await asyncio.gather(
         client.admin.describe_group(name, timeout=TIMEOUT),
-        client.admin._lag_if_any(name, seconds=True, timeout=TIMEOUT),
+        client.admin.group_lag(name, seconds=True, missing_ok=True, timeout=TIMEOUT),
     )
     names = found.member_names()
     owner = {tp: names[m.member_id] for m in found.members for tp in m.partitions}
@@ -210,7 +210,7 @@ async def _reset(client: AsyncClient, given: Arguments) -> Told:
     confirms a preview by sending its ``offsets``, so a shift that is sent twice moves only once.
     """
     name, to = given.text("group"), given.text("to")
-    before = await client.admin._offsets_if_any(name, timeout=TIMEOUT)
+    before = await client.admin.group_offsets(name, missing_ok=True, timeout=TIMEOUT)
     topic = given.text("topic", "")
     topics = sorted({tp.topic for tp in before if topic in {"", tp.topic}})
     chosen = await all_partitions(client, topics, timeout=TIMEOUT)

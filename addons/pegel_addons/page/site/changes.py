@@ -248,7 +248,7 @@ async def delete_group(client: AsyncClient, given: Arguments) -> Mapping[str, ob
     group = given.text("group")
     if members := (await client.admin.describe_group(group, timeout=TIMEOUT)).members:
         raise ArgumentError(f"group {group} has {counted(len(members), 'member')}: stop them first")
-    known = await client.admin._offsets_if_any(group, timeout=TIMEOUT)
+    known = await client.admin.group_offsets(group, missing_ok=True, timeout=TIMEOUT)
     lines: list[Line] = [("group", group, None), ("offsets", f"{len(known):,}", None)]
     result = _result(given, lines, sorted((tp, at.offset) for tp, at in known.items()))
     if given.has("execute"):
@@ -259,7 +259,7 @@ async def delete_group(client: AsyncClient, given: Arguments) -> Mapping[str, ob
 async def forget_topic(client: AsyncClient, given: Arguments) -> Mapping[str, object]:
     """Delete a group's offsets in a topic that it does not read any more."""
     group, topic = given.text("group"), given.text("topic")
-    known = await client.admin._offsets_if_any(group, timeout=TIMEOUT)
+    known = await client.admin.group_offsets(group, missing_ok=True, timeout=TIMEOUT)
     chosen = {tp: found.offset for tp, found in sorted(known.items()) if tp.topic == topic}
     if not chosen:
         raise ArgumentError(f"group {group} has no offsets in {topic}")

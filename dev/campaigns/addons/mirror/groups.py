@@ -43,7 +43,7 @@ class Groups:
             count = len((await client.admin.describe_topic(name)).partitions)
             ends = await BatchFetcher(client).ends(TopicPartition(name, n) for n in range(count))
             for group in _NAMES:
-                now, offsets = await client.admin._offsets_if_any(group), {}
+                now, offsets = await client.admin.group_offsets(group, missing_ok=True), {}
                 for tp, end in sorted(ends.items()):
                     at = now[tp].offset if tp in now else 0
                     places = [*(record.offset for record in records[tp.partition]), end]
@@ -73,7 +73,7 @@ async def _progress(site: Site, topic: str) -> tuple[_Records, _Records]:
     unread: _Records = set()
     async with site.client() as client:
         for group in _NAMES:
-            offsets = await client.admin._offsets_if_any(group)
+            offsets = await client.admin.group_offsets(group, missing_ok=True)
             for record in (r for some in records.values() for r in some if r.value != FOREIGN):
                 committed = offsets.get(TopicPartition(topic, record.partition))
                 is_read = committed is not None and record.offset < committed.offset

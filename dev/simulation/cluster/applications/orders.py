@@ -39,7 +39,7 @@ class Orders:
         client, group, config = self._client, self._group, {"min.insync.replicas": 2}
         await client.create_topic(ORDERS, partitions=self.partitions, replication=3, config=config)
         await client.create_topic(BILLS, partitions=1, replication=3, config=config)
-        await client.admin._offsets_if_any(GROUP)  # creates the coordinator's topic
+        await client.admin.group_offsets(GROUP, missing_ok=True)  # creates the coordinator's topic
         await client.admin.alter_config(ConfigResourceType.TOPIC, "__consumer_offsets", config)
         for partition in range(self.partitions):
             await self.write(partition, 3)
@@ -86,7 +86,9 @@ class Orders:
         while not self._cluster.work_ends:
             await asyncio.sleep(0.3)
             with suppress(pegel.PegelError):
-                for tp, now in (await self._client.admin._offsets_if_any(GROUP)).items():
+                for tp, now in (
+                    await self._client.admin.group_offsets(GROUP, missing_ok=True)
+                ).items():
                     if now.offset < (before := self._committed.get(tp, 0)):
                         self._cluster.fail(
                             f"a group's offset goes back: {tp} from {before} to {now.offset}"
@@ -97,7 +99,7 @@ class Orders:
         """Aborted records and markers count too, as they do in other systems' tools."""
         return any(
             each.records if each.committed is None else each.committed.offset != each.end_offset
-            for each in await self._client.admin._lag_if_any(GROUP)
+            for each in await self._client.admin.group_lag(GROUP, missing_ok=True)
         )
 
     async def bills(self) -> list[bytes | None]:

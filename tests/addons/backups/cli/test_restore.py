@@ -414,7 +414,7 @@ async def test_a_restore_to_a_chosen_time(tmp_path: Path) -> None:
             found = await records_of(client)
             assert [r.value for r in found["orders-0"][2:]] == values
             assert len(found) == topics
-            assert await client.admin._offsets_if_any("g") == groups
+            assert await client.admin.group_offsets("g", missing_ok=True) == groups
 
 
 @pytest.mark.ci

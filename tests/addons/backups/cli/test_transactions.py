@@ -160,7 +160,7 @@ async def values(store: DirectoryStore, **options):
     async with new_cluster() as other:
         await restore(other, store, timeout=TIMEOUT, **options)
         found = await records_of(other)
-        offsets = await other.admin._offsets_if_any("bank")
+        offsets = await other.admin.group_offsets("bank", missing_ok=True)
     records = {
         tp: [record.value for record in log[2:]] for tp, log in found.items() if tp != "orders-0"
     }

@@ -127,7 +127,7 @@ class FakeSite:
     async def describe_groups(self, names):
         return {name: SimpleNamespace(members=self.members[name]) for name in names}
 
-    async def _offsets_if_any(self, group):
+    async def group_offsets(self, group, *, missing_ok):
         return self.groups.get(group, {})
 
     async def alter_group_offsets(self, group, offsets):

@@ -39,7 +39,7 @@ async def require_exact(sites: Sites, route: Route, ours: str, theirs: str) -> N
 
 
 async def unread(client: pegel.AsyncClient, group: str, topic: str) -> list[int]:
-    offsets = await client.admin._offsets_if_any(group)
+    offsets = await client.admin.group_offsets(group, missing_ok=True)
     return await values(client, topic, start=offsets[pegel.TopicPartition(topic, 0)].offset)
 
 
@@ -70,7 +70,7 @@ async def test_a_cluster_moves_there_and_back_and_there_with_a_lagging_group(sit
         assert await values(seen.destination, "t") == list(range(6 * number + 6))
         assert await unread(seen.destination, "g", "t") == list(range(1, 6 * number + 6))
         await require_exact(sites, route, "t", "t")
-    assert (await sites.b.admin._offsets_if_any("g"))[TP].metadata == "note"
+    assert (await sites.b.admin.group_offsets("g", missing_ok=True))[TP].metadata == "note"
 
 
 @pytest.mark.long
@@ -97,9 +97,9 @@ async def test_groups_follow_but_offsets_that_others_committed_never_go_back(sit
         await a.admin.alter_group_offsets(group, {TP: offset})
     await b.admin.alter_group_offsets("g-1", {copy: (await read(b, "a.t"))[5].offset})
     async with sites.mirror(replace(ROUTE, groups=("g-*",))):
-        await sites.until(lambda: b.admin._offsets_if_any("g-2"))
+        await sites.until(lambda: b.admin.group_offsets("g-2", missing_ok=True))
     assert (await unread(b, "g-1", "a.t"), await unread(b, "g-2", "a.t")) == ([5], [4, 5])
-    assert not await b.admin._offsets_if_any("other")
+    assert not await b.admin.group_offsets("other", missing_ok=True)
     with pytest.raises(MirrorError, match="its offset is already further ahead in b"):
         await sites.switch(replace(ROUTE, groups=("g-1",)))
 
@@ -123,7 +123,7 @@ async def test_a_group_does_not_follow_to_records_that_the_copy_has_deleted(site
         await sites.until(lambda: len(mirror.verdict().alarms) == 3)
         assert [line.partition(";")[0] for line in mirror.verdict().alarms] == [typo, loss, head]
         assert (await sites.inspect(route).status()).alarms == mirror.verdict().alarms
-        assert not await b.admin._offsets_if_any("g")
+        assert not await b.admin.group_offsets("g", missing_ok=True)
         await a.admin.alter_group_offsets("g", {TP: 2})
         await sites.until(lambda: mirror.verdict().alarms == [typo, head])
         assert await unread(b, "g", "a.t") == [2, 3]
@@ -146,7 +146,7 @@ async def test_a_switch_leaves_out_neither_a_group_nor_records(sites: Sites) -> 
     await sites.b.admin.alter_config("topic", "a.t", {"retention.ms": 1000})  # so it is meant
     with pytest.raises(MirrorError, match="g would miss records of t-0"):
         await sites.switch(ROUTE)
-    assert not await sites.b.admin._offsets_if_any("g")
+    assert not await sites.b.admin.group_offsets("g", missing_ok=True)
     await sites.a.admin.delete_records({TP: 2})  # the group would continue at offset 2 there
     with pytest.raises(MirrorError, match="g would miss records of t-0"):
         await sites.switch(ROUTE)
@@ -174,7 +174,7 @@ async def test_a_switch_refuses_what_would_not_be_exact(sites: Sites) -> None:
     await b.admin.delete_records({pegel.TopicPartition(ROUTE.offsets_topic, 0): -1})
     with pytest.raises(MirrorError, match="older than the offset map"):
         await sites.switch(route)
-    assert not await b.admin._offsets_if_any("g")
+    assert not await b.admin.group_offsets("g", missing_ok=True)
     await sites.switch(route, force=True)
     assert await unread(b, "g", "a.t") == [0, 1, 2]
 
@@ -195,5 +195,5 @@ async def test_a_group_that_commits_without_members_is_not_moved(sites: Sites) -
         patch.setattr(switching, "asyncio", SimpleNamespace(sleep=commit_meanwhile))
         with pytest.raises(MirrorError, match="consumers of g still commit"):
             await switching.Switch(seen, wait=60, quiet=3, force=False, say=print).run()
-    assert not await sites.b.admin._offsets_if_any("g")
+    assert not await sites.b.admin.group_offsets("g", missing_ok=True)
     assert "moved g: 1 partition" in await sites.switch(seen.route)

@@ -182,7 +182,7 @@ async def test_a_group_that_is_set_back_follows_or_is_reported(sites: Sites) -> 
     await with_records(sites)
 
     async def is_at(offset: int) -> bool:
-        found = await sites.b.admin._offsets_if_any("g")
+        found = await sites.b.admin.group_offsets("g", missing_ok=True)
         return COPY in found and found[COPY].offset == offset
 
     async with sites.mirror(route):
@@ -202,7 +202,7 @@ async def test_a_group_moves_against_the_direction_of_a_route(sites: Sites) -> N
     await sites.copy()
     await sites.b.admin.alter_group_offsets("g", {COPY: 2})
     assert "moved g: 1 partition" in await sites.switch(replace(ROUTE.reversed(), groups=("g",)))
-    assert (await sites.a.admin._offsets_if_any("g"))[TP].offset == 2
+    assert (await sites.a.admin.group_offsets("g", missing_ok=True))[TP].offset == 2
 
 
 @pytest.mark.ci
@@ -218,7 +218,7 @@ async def test_a_group_is_not_moved_without_its_offsets_in_a_third_sites_copy(si
     assert "g would read records of c.t-0 again" in await alarms(sites, route)
     with pytest.raises(MirrorError, match="a copy from a third site"):
         await sites.switch(route)
-    assert not await sites.b.admin._offsets_if_any("g")
+    assert not await sites.b.admin.group_offsets("g", missing_ok=True)
     assert "g got no offsets for c.t" in await sites.switch(route, force=True)
 
 

@@ -38,7 +38,7 @@ async def state(client):
         topic = await admin.describe_topic(listed.name, offsets=True)
         settings = [(e.name, e.value) for e in await admin.describe_config("topic", topic.name)]
         found[topic.name] = [(p.start_offset, p.end_offset) for p in topic.partitions], settings
-    for (topic, _), committed in (await admin._offsets_if_any("g")).items():
+    for (topic, _), committed in (await admin.group_offsets("g", missing_ok=True)).items():
         found[f"g in {topic}"] = committed.offset
     return found
 

@@ -37,7 +37,7 @@ async def _two_topics():
 
 
 async def _topics(client):
-    return {tp.topic for tp in await client.admin._offsets_if_any(GROUP)}
+    return {tp.topic for tp in await client.admin.group_offsets(GROUP, missing_ok=True)}
 
 
 async def test_a_running_group_forgets_the_topic_that_it_has_dropped():

@@ -331,7 +331,7 @@ def command() -> MockedCommand:
     topic = SimpleNamespace(partitions=[T0, T1])
     command.admin.describe_topic.side_effect = lambda name, timeout: {"t": topic}[name]
     command.admin.describe_group.side_effect = lambda name, timeout: {"g": GROUP}[name]
-    command.admin._offsets_if_any.return_value = {T0: CommittedOffset(5)}
+    command.admin.group_offsets.return_value = {T0: CommittedOffset(5)}
     command.admin.group_activity.side_effect = UnsupportedFeatureError("not Pegel")
     consumer.beginning_offsets.return_value = {T0: 2, T1: 2}
     consumer.end_offsets.return_value = {T0: 9, T1: 9}
@@ -373,7 +373,7 @@ def test_a_reset_shows_what_it_would_change(command) -> None:
     ("mistake", "code"), [("--topic=t:2", 2), ("--topic=t:x", 2), ("--to-latest", 2), ("--json", 1)]
 )
 def test_a_reset_without_a_clear_target_changes_nothing(command, mistake, code) -> None:
-    command.admin._offsets_if_any.return_value = {}
+    command.admin.group_offsets.return_value = {}
     command.run("reset-offsets", "g", "--to-earliest", "--execute", mistake, code=code)
     command.admin.alter_group_offsets.assert_not_called()
 
@@ -400,14 +400,16 @@ def test_a_dry_run_fails_while_the_group_has_members(command) -> None:
 
 
 def test_the_values_of_a_description(command) -> None:
-    command.admin._lag_if_any.return_value = [
+    command.admin.group_lag.return_value = [
         PartitionLag("t", 0, CommittedOffset(5), 2, 9, 4, 1.23456),
         PartitionLag("t", 1, None, 9, 9, 0, 0.0),
     ]
     summary, _, *rows = command.rows("describe", "g")
     assert [digit for digit in summary if digit.isdigit()] == ["5", "1", "2", "4"]
     assert rows == [f"t 0 5 9 4 {show_seconds(1.23456)} instance host 4", "t 1 none 9 0"]
-    command.admin._lag_if_any.assert_awaited_once_with("g", seconds=True, timeout=TIMEOUT)
+    command.admin.group_lag.assert_awaited_once_with(
+        "g", seconds=True, missing_ok=True, timeout=TIMEOUT
+    )
     found = command.json("describe", "g")
     assert found.pop("members") == [
         {

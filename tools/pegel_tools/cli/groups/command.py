@@ -213,7 +213,9 @@ async def describe(
     async with connect(bootstrap, timeout) as client:
         for name in names:
             group = await client.admin.describe_group(name, timeout=timeout)
-            lags = await client.admin._lag_if_any(name, seconds=True, timeout=timeout)
+            lags = await client.admin.group_lag(
+                name, seconds=True, missing_ok=True, timeout=timeout
+            )
             if topics:
                 selected = set(matching(topics, {lag.topic for lag in lags}))
                 if not selected:  # a lag of 0 would be misread
@@ -337,7 +339,7 @@ async def reset_offsets(
         )
     saved = None if from_file is None else offsets_in(from_file, name)
     async with connect(bootstrap, timeout) as client:
-        before = await client.admin._offsets_if_any(name, timeout=timeout)
+        before = await client.admin.group_offsets(name, missing_ok=True, timeout=timeout)
         if not (before or new_group or from_group):
             await offset_reset.refuse_mistyped(client, name, timeout)
         if from_group is not None:

@@ -53,7 +53,7 @@ async def delete_offsets(
     from pegel_tools.dry_run.rights import check_offset_rights
 
     async with connect(bootstrap, timeout) as client:
-        known = await client.admin._offsets_if_any(name, timeout=timeout)
+        known = await client.admin.group_offsets(name, missing_ok=True, timeout=timeout)
         if not known:  # a mistyped group is an error of its own
             await client.admin.describe_group(name, timeout=timeout)
         _check_topics(name, topics, {tp.topic for tp in known})
@@ -104,6 +104,8 @@ async def _delete(
         await admin.delete_group_offsets(group, list(offsets), timeout=timeout)
     except TopicNotFoundError as error:
         # Coordinators delete the offsets of a deleted topic by themselves.
-        if not offsets.keys().isdisjoint(await admin._offsets_if_any(group, timeout=timeout)):
+        if not offsets.keys().isdisjoint(
+            await admin.group_offsets(group, missing_ok=True, timeout=timeout)
+        ):
             error.add_note("the topic was deleted, so the coordinator is deleting its offsets")
             raise

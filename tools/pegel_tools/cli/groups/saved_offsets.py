@@ -43,7 +43,7 @@ async def export_offsets(name: str, bootstrap: str, timeout: float, as_json: boo
 
 
 async def _offsets_of(admin: Admin, group: str, timeout: float) -> dict[TopicPartition, int]:
-    found = await admin._offsets_if_any(group, timeout=timeout)
+    found = await admin.group_offsets(group, missing_ok=True, timeout=timeout)
     if not found:
         await admin.describe_group(group, timeout=timeout)  # a typo is an error of its own
         fail(f"group {group} has no offsets{as_seen()}")

@@ -103,7 +103,7 @@ async def _read(client: AsyncClient, name: str, timeout: float) -> _Reading:
     from pegel.errors import PegelError
 
     try:
-        lags = await client.admin._lag_if_any(name, timeout=timeout)
+        lags = await client.admin.group_lag(name, missing_ok=True, timeout=timeout)
         if not lags and not await client.admin.describe_groups([name], timeout=timeout):
             return _Reading(None, _missing(name))
     except PegelError as error:

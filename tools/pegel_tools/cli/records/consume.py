@@ -362,7 +362,7 @@ async def _note_committed_offsets(
 
     with suppress(PegelError, ValueError):  # the consumer reports these errors
         chosen = parse_topics(topics)
-        committed = await client.admin._offsets_if_any(group)
+        committed = await client.admin.group_offsets(group, missing_ok=True)
         if any(tp.topic in chosen.names or chosen.match(tp.topic) for tp in committed):
             target = "--to-earliest" if start == "beginning" else "--to-latest"
             echo(
@@ -464,7 +464,7 @@ class _Silence:
         with suppress(PegelError):  # the report is no reason to fail after printing everything
             members = (await admin.describe_group(self._group, timeout=self._timeout)).members
             if others := {tp for m in members for tp in m.partitions} - set(consumer.assignment):
-                lags = await admin._lag_if_any(self._group, timeout=self._timeout)
+                lags = await admin.group_lag(self._group, missing_ok=True, timeout=self._timeout)
                 waiting = sum(p.records or 0 for p in lags if (p.topic, p.partition) in others)
         if not waiting:
             return

@@ -180,7 +180,7 @@ async def diagnose_group(
         raise await _why_unavailable(client, name, error, timeout / 3) from None
     own = next((one for one in group_diagnoses() if one.type == group.type), None)
     try:
-        lags = await admin._lag_if_any(name, seconds=True, timeout=timeout)
+        lags = await admin.group_lag(name, seconds=True, missing_ok=True, timeout=timeout)
     except PegelError as error:
         raise await _why_unavailable(client, name, error, timeout / 3, own) from None
     behind = [(lag.topic, lag.partition) for lag in lags if lag.records]

@@ -282,10 +282,10 @@ async def read_groups(
 async def _group_lag(client: AsyncClient, group: str, timeout: float) -> list[PartitionLag]:
     """Ask a second time if a topic was deleted, or a leader has moved, between the requests."""
     with suppress(TopicNotFoundError):
-        lags = await client.admin._lag_if_any(group, seconds=True, timeout=timeout)
+        lags = await client.admin.group_lag(group, seconds=True, missing_ok=True, timeout=timeout)
         if not any(lag.error is not None and lag.error.code in _OUTDATED for lag in lags):
             return lags
-    return await client.admin._lag_if_any(group, seconds=True, timeout=timeout)
+    return await client.admin.group_lag(group, seconds=True, missing_ok=True, timeout=timeout)
 
 
 def note_unreadable(lags: Iterable[PartitionLag], gaps: Gaps) -> None:
