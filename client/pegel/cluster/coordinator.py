@@ -5,13 +5,15 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 from enum import IntEnum
+from functools import partial
 from operator import attrgetter
 from typing import TypeVar
 
 from pegel.cluster.cluster import Cluster
-from pegel.cluster.network.pool import CONTROL, Endpoint
+from pegel.cluster.network.pool import CONTROL, Endpoint, ask
 from pegel.errors import (
     BrokerError,
+    ConnectionFailedError,
     PegelError,
     RequestTimeoutError,
     broker_error,
@@ -138,11 +140,13 @@ class Coordinator:
                 response = await self._ask_known(
                     self._known, message, response_type, left + wait, newest
                 )
-                code = to_error_code(error_of(response))
+                if not (number := error_of(response)):
+                    return response
+                code = to_error_code(number)
                 if code not in _MOVED and code not in _LATER and not (every and code.retriable):
                     return response
                 busy = busy + 1 if code is ErrorCode.CONCURRENT_TRANSACTIONS else 0
-                last = broker_error(error_of(response), f"{self._what} at {self._known}")
+                last = broker_error(number, f"{self._what} at {self._known}")
                 if code in _MOVED:
                     self._known = None
             except PegelError as error:
@@ -168,31 +172,54 @@ class Coordinator:
         newest: int | None,
     ) -> M:
         """Wait for the response as long as this broker is still the coordinator."""
+        pool = self._cluster.pool
         patience = max(_DOUBT, _DOUBT_ROUND_TRIPS * self._cluster.metadata.round_trip)
-
-        async def doubt() -> None:
-            if await self._is_replaced(endpoint, patience):
-                raise RequestTimeoutError(
-                    f"{endpoint} does not answer, and is not the coordinator of {self.name!r} now"
-                )
-
-        pool, purpose = self._cluster.pool, self.purpose
-        answer = pool.ask(
-            endpoint, request, response_type, purpose=purpose, timeout=timeout, max_version=newest
+        pool.check_loop()
+        if (connection := pool.ready(endpoint, self.purpose)) is None:
+            connecting = pool.reach(endpoint, self.purpose, timeout=timeout)
+            doubt = partial(self._doubt, endpoint, patience)
+            connection, timeout = await unless(connecting, doubt, patience)
+        # From here on, closing the connection ends the wait. That takes only a timer, which matters
+        # to a program that commits after each record.
+        doubts: list[asyncio.Task[RequestTimeoutError]] = []
+        timer = asyncio.get_running_loop().call_later(
+            patience, lambda: doubts.append(asyncio.create_task(self._watch(endpoint, patience)))
         )
-        return await unless(answer, doubt, patience)
+        try:
+            return await ask(
+                connection, request, response_type, timeout=timeout, max_version=newest
+            )
+        except ConnectionFailedError:
+            if doubts and doubts[0].done() and not doubts[0].cancelled():
+                raise doubts[0].result() from None
+            raise
+        finally:
+            timer.cancel()
+            for task in doubts:
+                task.cancel()
 
-    async def _is_replaced(self, endpoint: Endpoint, timeout: float) -> bool:
+    async def _watch(self, endpoint: Endpoint, patience: float) -> RequestTimeoutError:
+        """Call ``_doubt`` until it gives the broker up; return its error."""
+        while True:
+            try:
+                await self._doubt(endpoint, patience)
+            except RequestTimeoutError as error:
+                return error
+            await asyncio.sleep(patience)
+
+    async def _doubt(self, endpoint: Endpoint, timeout: float) -> None:
+        """If another broker is the coordinator now, disconnect and raise RequestTimeoutError."""
         try:
             found = await self.find(timeout=timeout)
         except PegelError:
-            return False
-        if found == endpoint:
-            return False
-        # Other requests on the connection to a hanging broker would wait as well. They must not
-        # arrive late either: the broker may be the coordinator again by then.
-        self._cluster.pool.withdraw(endpoint.node_id, self.purpose)
-        return True
+            return
+        if found != endpoint:
+            # Other requests on the connection to a hanging broker would wait as well. They must not
+            # arrive late either: the broker may be the coordinator again by then.
+            self._cluster.pool.withdraw(endpoint.node_id, self.purpose)
+            raise RequestTimeoutError(
+                f"{endpoint} does not answer, and is not the coordinator of {self.name!r} now"
+            )
 
 
 async def find_coordinators(

@@ -255,9 +255,13 @@ class GroupOffsets:
         self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, *, in_hook: bool
     ) -> None:
         """Commit what the program asks for, except for outdated offsets. Raises PegelError."""
-        offsets, ids = self._without_deleted(offsets, in_hook=in_hook), self._subscription.topic_ids
+        ids = self._subscription.topic_ids
+        if self._recreated:
+            offsets = self._without_deleted(offsets, in_hook=in_hook)
         if not in_hook:  # ``on_assigned`` may commit the offsets at which partitions are to start
-            await self.find_positions((tp for tp in offsets if tp in self._given_up), timeout)
+            if returned := [tp for tp in offsets if tp in self._given_up]:
+                await self.find_positions(returned, timeout)
+            self._fetcher.deletions.check()
         current = {tp: at for tp, at in offsets.items() if not self._is_outdated(tp, at.offset)}
         if len(current) < len(offsets):
             self._log.warning(
@@ -269,7 +273,8 @@ class GroupOffsets:
         try:
             async with by_hand(self._auto, current, timeout) as left:
                 self._forget_waiting(current)
-                await self._send_with_starts(current, left, ids)
+                send = self._send_with_starts if self._unsaved_starts else self._send_owned
+                await send(current, left, ids)
         except PegelError as error:
             if self._auto is not None and (
                 error.retriable or error.code is ErrorCode.REQUEST_TIMED_OUT

@@ -178,7 +178,8 @@ async def _commit(
     """Send one request."""
     topics: dict[str, OffsetCommitRequestTopic] = {}
     for tp, committed in offsets:
-        topic = topics.setdefault(tp.topic, OffsetCommitRequestTopic(name=tp.topic))
+        if (topic := topics.get(tp.topic)) is None:
+            topic = topics[tp.topic] = OffsetCommitRequestTopic(name=tp.topic)
         topic.partitions.append(
             OffsetCommitRequestPartition(
                 partition_index=tp.partition,
@@ -198,8 +199,9 @@ async def _commit(
     response = await coordinator.ask(
         request, OffsetCommitResponse, commit_error, timeout=timeout, newest=newest
     )
-    add_names(response, ids)
-    check_commit(coordinator.name, response, is_member=who is not None)
+    if commit_error(response):
+        add_names(response, ids)
+        check_commit(coordinator.name, response, is_member=who is not None)
 
 
 def check_commit(
@@ -270,7 +272,11 @@ def not_deleted(
 
 def commit_error(response: OffsetCommitResponse | TxnOffsetCommitResponse) -> int:
     """The first partition's error; 0 if there is none."""
-    return next((p.error_code for t in response.topics for p in t.partitions if p.error_code), 0)
+    for topic in response.topics:
+        for partition in topic.partitions:
+            if partition.error_code:
+                return partition.error_code
+    return 0
 
 
 class AutoCommit:
@@ -437,14 +443,15 @@ async def by_hand(
     if auto is None:
         yield timeout
         return
-    ends = asyncio.get_running_loop().time() + timeout
+    now = asyncio.get_running_loop().time
+    ends = now() + timeout
     try:
         async with time_limit(timeout):
             await auto.turn.acquire()
     except TimeoutError:
         raise not_in_time(timeout) from None
     try:
-        yield max(0.0, ends - asyncio.get_running_loop().time())
+        yield max(0.0, ends - now())
         auto.forget(partitions)
         auto.is_overdue = False
     finally:

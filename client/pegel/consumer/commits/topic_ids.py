@@ -40,8 +40,9 @@ _EARLIER_ERRORS: Mapping[type, Mapping[int, int]] = {
 
 def add_ids(request: OffsetCommitRequest | TxnOffsetCommitRequest, ids: TopicIds) -> int | None:
     """Give the topics their ids; return the version that sends ids, unless an id is unknown."""
-    if any(topic.name not in ids for topic in request.topics):
-        return None
+    for topic in request.topics:
+        if topic.name not in ids:
+            return None
     for topic in request.topics:
         topic.topic_id = ids[topic.name]
     return _VERSION_WITH_IDS[type(request)]

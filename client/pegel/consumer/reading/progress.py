@@ -208,7 +208,7 @@ class Progress:
                 at.finished = max(at.finished, min(committed.offset, at.reached))
             if (mark := self._marks.get(tp)) is not None:
                 done = min(committed.offset, self.position(mark.state))
-                self._marks[tp] = mark._replace(offset=max(mark.offset, done))
+                self._marks[tp] = RewindPoint(mark.state, mark.generation, max(mark.offset, done))
 
     def position(self, state: PartitionState, *, processed: bool = False) -> int:
         """Offset of the next record for the reader; ``UNKNOWN`` until it has been looked up.
