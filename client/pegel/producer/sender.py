@@ -453,7 +453,7 @@ class Sender:
                 broker.connecting_since = now
                 broker.connecting = self._loop.create_task(self._check_leader(broker, delayed))
             queues = [queue for queue in queues if not queue.attempts]
-        while len(broker.in_flight) < limits.max_in_flight and not connection.paused:
+        while queues and len(broker.in_flight) < limits.max_in_flight and not connection.paused:
             chosen, budget = plan_request(queues, limits, now, budget)
             if not chosen:
                 break
@@ -461,6 +461,7 @@ class Sender:
                 del self._active[queue]  # to the end, so that others go first in the next run
                 self._active[queue] = None
             self._send(broker, connection, {queue: queue.take() for queue in chosen}, now)
+            queues = [queue for queue in queues if queue.pending]
         return budget
 
     async def _connect(self, broker: BrokerState, connection: Connection | None) -> None:
