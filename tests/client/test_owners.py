@@ -280,6 +280,42 @@ def test_the_failure_of_a_call_in_a_thread_pool_goes_to_the_loop_that_waits_for_
         assert not cluster.group("g").offsets
 
 
+@pytest.mark.parametrize("is_put", [True, False])
+def test_threads_that_take_turns_share_a_chunk_and_keep_their_failures(monkeypatch, is_put):
+    async def refuse(_chunk):
+        raise pegel.BufferFullError("the buffer stayed full")
+
+    def send_and_flush(count):
+        for sender in 2, 1, 2:
+            if sender == count:
+                producer.send_soon("t", b"refused")
+            turns.wait()
+        with pytest.raises(pegel.PegelError) as caught:
+            producer.flush()
+        return caught.value.__notes__[-1]
+
+    monkeypatch.setattr("pegel.sync.send_buffer._CHUNK_SECONDS", 600.0)
+    turns, may_take = threading.Barrier(2), threading.Event()
+    with served() as cluster, pegel.Client(cluster.bootstrap) as client:
+        cluster.add_topic("t")
+        with client.producer() as producer, ThreadPoolExecutor(2) as pool:
+            producer.send("t", b"first")
+            cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
+            if not is_put:
+                monkeypatch.setattr(producer._inner, "_put_chunk", refuse)
+            buffer = producer._portal
+            buffer.portal.soon(may_take.wait)
+            try:
+                notes = pool.map(send_and_flush, [1, 2])
+                wait_until(lambda: sum(map(len, list(buffer._chunks))) == 3)
+                assert len(buffer._chunks) == 1
+            finally:
+                may_take.set()
+            one, two = notes
+    assert " 1 record " in one
+    assert " 2 records " in two
+
+
 def test_flush_needs_no_caller_in_python():  # as with ``atexit.register(producer.flush)``
     with served() as cluster, pegel.Client(cluster.bootstrap) as client:
         cluster.add_topic("t")

@@ -141,12 +141,13 @@ class RecordAppender:
         parts: Iterable[tuple[int | None, Sequence[int], ManyDelivery]],
         deadline: float,
         check_goes_on: Callable[[int], None],
-        owner: Owner | None,
+        owners: Owner | list[Owner | None] | None,
     ) -> None:
         """As ``_put``, for each partition with the indexes of its records; pauses after many.
 
         Args:
             check_goes_on: called with the memory that was taken for some of them; may raise.
+            owners: the owner of all records, or a list with the owner of each.
         """
         since_pause = 0
         for partition, chosen, delivery in parts:
@@ -154,7 +155,8 @@ class RecordAppender:
                 if since_pause >= AT_ONCE:
                     since_pause = 0
                     await Forwarded(asyncio.sleep(0))
-                some = records.pick(chosen[start : start + _PUT_AT_ONCE])
+                indexes = chosen[start : start + _PUT_AT_ONCE]
+                some = records.pick(indexes)
                 await self._put(
                     delivery,
                     topic,
@@ -163,7 +165,7 @@ class RecordAppender:
                     records=some,
                     deadline=deadline,
                     check_goes_on=check_goes_on,
-                    owner=owner,
+                    owners=[owners[i] for i in indexes] if isinstance(owners, list) else owners,
                 )
                 since_pause += len(some.values)
 
@@ -176,7 +178,7 @@ class RecordAppender:
         records: Columns,
         deadline: float,
         check_goes_on: Callable[[int], None],
-        owner: Owner | None,
+        owners: Owner | list[Owner | None] | None,
     ) -> None:
         """Split into batches; without a partition, they are spread over all ``count`` of them."""
         sender, limit = self._sender, self._batch_bytes
@@ -204,7 +206,11 @@ class RecordAppender:
             # The open batch may have been sent while this call waited, so ask the queue again.
             batch = sender.open_batch(queue, size)
             values, keys, headers, timestamps, _ = records.part(start, stop)
-            batch.own(len(batch.values), owner)
+            if isinstance(owners, list):
+                for index, owner in enumerate(owners[start:stop], len(batch.values)):
+                    batch.own(index, owner)
+            else:
+                batch.own(len(batch.values), owners)
             delivery.add(batch, batch.extend(values, keys, headers, timestamps, size), stop - start)
             sender.wake()
             start = stop

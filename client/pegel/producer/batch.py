@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Generator, Sequence
-from contextvars import Context, ContextVar, copy_context
+from contextvars import Context, ContextVar
 from inspect import isawaitable
 from types import TracebackType
 from typing import Any, Final
@@ -683,13 +683,13 @@ class ManyDelivery:
         """The number of records in the call."""
         return sum(part.count for part in self._parts)
 
-    def tell(self, each: Sequence[OnDelivery | None]) -> None:
-        """Call each callback with the outcome of the record at the same index."""
-        start, context = 0, copy_context()
+    def tell(self, each: Sequence[OnDelivery | None], contexts: Sequence[Context]) -> None:
+        """Call each callback, in its context, with the outcome of the record at the same index."""
+        start = 0
         for part in self._parts:
-            for index, on_delivery in enumerate(each[start : start + part.count], part.first):
-                if on_delivery is not None:
-                    tell(part.batch, index, on_delivery, context)
+            for at in range(start, start + part.count):
+                if (on_delivery := each[at]) is not None:
+                    tell(part.batch, part.first + at - start, on_delivery, contexts[at])
             start += part.count
 
     def find(self, index: int) -> tuple[ProducerBatch, int] | None:

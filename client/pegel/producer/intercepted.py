@@ -96,7 +96,7 @@ class InterceptedProducer(Producer[K_contra, V_contra]):
                 with self._withdrawing(_deliveries(chunk)):
                     await self._append_chunk(chunk, count, ends, transaction)
         except BaseException as error:
-            for one in chunk.tell():
+            for _, one, _ in chunk.tell():
                 assert isinstance(one, Intercepted)
                 one.refused(error)
             raise

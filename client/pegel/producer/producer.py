@@ -50,7 +50,6 @@ from pegel.producer.batch import (
     Delivery,
     ManyDelivery,
     OnDelivery,
-    call_back,
     deliver,
     tell,
 )
@@ -608,18 +607,14 @@ class Producer(Generic[K_contra, V_contra]):
         chunk.parts = [(chosen, delivery) for _, chosen, delivery in parts]
         check_goes_on = partial(self._check_goes_on, transaction)
         await self._appender.put_parts(
-            chunk.topic, count, chunk.columns, parts, deadline, check_goes_on, chunk.owner
+            chunk.topic, count, chunk.columns, parts, deadline, check_goes_on, chunk.owners
         )
         chunk.tell()
 
     def _lose_chunk(self, chunk: RecordChunk, error: PegelError) -> None:
         """Fail the records of ``chunk`` that were not put into a batch."""
-        chunk.error = error
-        for on_delivery in chunk.tell():
-            call_back(on_delivery, error, None)
-        assert chunk.owner is not None
         self._sender.stats.on_failed(len(chunk) - chunk.put, error)
-        chunk.loss = self._sender.losses.add(error, chunk.owner, chunk.untold)
+        chunk.fail(error, self._sender.losses)
         if self._transactor is not None:
             self._transactor.on_lost(error, in_doubt=False)
 

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
+from contextvars import Context, copy_context
 from datetime import datetime
+from operator import itemgetter
 from typing import Any
 
-from pegel.cluster.outbox import Loss
-from pegel.cluster.owners import Owner
+from pegel.cluster.outbox import Loss, Losses
+from pegel.cluster.owners import Owner, sending_for
 from pegel.errors import PegelError
 from pegel.producer.appender import SerializedRecord
 from pegel.producer.batch import (
@@ -17,6 +19,7 @@ from pegel.producer.batch import (
     ManyDelivery,
     OnDelivery,
     ProducerBatch,
+    call_back,
     deliver,
     takes_errors,
 )
@@ -29,7 +32,7 @@ from pegel.types import Headers, RecordMetadata
 
 
 class RecordChunk:
-    """Consecutive records of one owner for one topic, as columns, and their places in batches.
+    """Consecutive records for one topic, as columns, and their places in batches.
 
     All columns but ``values`` and ``sizes`` are sparse until ``close``; see ``sparse_columns``.
 
@@ -39,10 +42,13 @@ class RecordChunk:
         ends: until this time, on the clock of whoever fills it, the chunk may grow.
         sizes: upper bounds of the encoded sizes, in bytes.
         is_taken: the producer has put the records into batches, or has given up.
-        error: why it has given up, and ``loss``, which counts the records that this concerns.
+        error: why the producer has given up.
+        owner: the owner of the next record that is added.
     """
 
     __slots__ = (
+        "_losses",
+        "_owners",
         "_taken",
         "_told",
         "callbacks",
@@ -51,7 +57,6 @@ class RecordChunk:
         "headers",
         "is_taken",
         "keys",
-        "loss",
         "owner",
         "partition_count",
         "partitions",
@@ -67,6 +72,7 @@ class RecordChunk:
         self, topic: str, partition_count: int | None, timestamp: int, owner: Owner | None
     ) -> None:
         self.owner = owner
+        self._owners = [(0, owner)]  # for each series of one owner's records, its first index
         self.topic, self.partition_count, self.timestamp = topic, partition_count, timestamp
         self.values: list[bytes | None] = []
         self.sizes: list[int] = []
@@ -80,12 +86,29 @@ class RecordChunk:
         self.ends = 0.0
         self.is_taken = False
         self.error: PegelError | None = None
-        self.loss: Loss | None = None
+        self._losses: dict[Owner | None, Loss] = {}  # of the records that ``error`` concerns
         self._taken = asyncio.Event()
-        self._told: set[int] = set()  # the indexes that ``loss`` does not count
+        self._told: set[int] = set()  # the indexes that ``_losses`` does not count
 
     def __len__(self) -> int:
         return len(self.values)
+
+    def own(self, owner: Owner) -> None:
+        """The records that are added from now on belong to ``owner``."""
+        if owner is not self.owner:
+            self.owner = None  # if Ctrl-C interrupts this call, the next one begins a new series
+            self._owners.append((len(self.values), owner))
+            self.owner = owner
+
+    def _owner_of(self, index: int) -> Owner | None:
+        return self._owners[bisect_right(self._owners, index, key=itemgetter(0)) - 1][1]
+
+    @property
+    def owners(self) -> Owner | list[Owner | None] | None:
+        """The owner of all records, or a list with the owner of each."""
+        if len(self._owners) == 1:
+            return self._owners[0][1]
+        return [self._owner_of(index) for index in range(len(self.values))]
 
     def add(
         self,
@@ -182,23 +205,41 @@ class RecordChunk:
         """How many records are in batches."""
         return sum(delivery.count for _, delivery in self.parts)
 
-    def tell(self) -> Sequence[OnDelivery]:
-        """Have the callbacks called for records in batches; returns those of all others."""
+    def tell(self) -> list[tuple[int, OnDelivery, Context]]:
+        """Have the callbacks called for records in batches; return the others, with their indexes.
+
+        Each callback runs in a context in which its sends belong to the owner of its record.
+        """
         each, self.callbacks = self.callbacks, []
         if not each:
-            return ()
+            return []
+        of_owners = {owner: _context_for(owner) for _, owner in self._owners}
+        contexts = [of_owners[self._owners[0][1]]] * len(each)
+        if len(of_owners) > 1:
+            contexts = [of_owners[self._owner_of(index)] for index in range(len(each))]
         for chosen, delivery in self.parts:
-            delivery.tell([each[index] for index in chosen])
+            delivery.tell([each[i] for i in chosen], [contexts[i] for i in chosen])
         if self.put == len(each):
-            return ()
-        left = {i: one for i, one in enumerate(each) if one is not None and self.place(i) is None}
-        self._told.update([index for index, one in left.items() if takes_errors(one)])
-        return list(left.values())
+            return []
+        return [
+            (index, on_delivery, contexts[index])
+            for index, on_delivery in enumerate(each)
+            if on_delivery is not None and self.place(index) is None
+        ]
 
-    @property
-    def untold(self) -> int:
-        """How many records are neither in batches, nor have a callback that has got the error."""
-        return len(self.values) - self.put - len(self._told)
+    def fail(self, error: PegelError, losses: Losses) -> None:
+        """Fail the records that are not in batches: call their callbacks, or tell their owners."""
+        self.error = error
+        for index, on_delivery, context in self.tell():
+            if takes_errors(on_delivery):
+                self._told.add(index)
+            context.copy().run(call_back, on_delivery, error, None)
+        untold: dict[Owner, int] = {}
+        for index in range(len(self.values)):
+            if (owner := self._owner_of(index)) is not None and self.place(index) is None:
+                untold[owner] = untold.get(owner, 0) + (index not in self._told)
+        for known, count in untold.items():
+            self._losses[known] = losses.add(error, known, count)
 
     def on_taken(self) -> None:
         self.is_taken = True
@@ -227,7 +268,14 @@ class RecordChunk:
         if delivery is not None:
             return await delivery
         assert self.error is not None
-        if self.loss is not None and index not in self._told:
+        if self._losses and index not in self._told:
             self._told.add(index)
-            self.loss.records -= 1
+            self._losses[self._owner_of(index)].records -= 1
         raise self.error.with_traceback(None)
+
+
+def _context_for(owner: Owner | None) -> Context:
+    context = copy_context()
+    if owner is not None:
+        context.run(sending_for.set, owner)
+    return context

@@ -35,11 +35,9 @@ class OpenChunks:
         self._acquire, self._release = self.lock.acquire, self.lock.release
 
     def find(self, topic: Any) -> RecordChunk | None:
-        """The topic's chunk, if it is the caller's and may still grow."""
+        """The topic's chunk, if it may still grow."""
         found = self.chunks.get(topic)
-        if found is None or found.owner is not (_sending_for() or this_thread.owner):
-            return None
-        return found if self._now() < found.ends else None
+        return found if found is not None and self._now() < found.ends else None
 
     def put(
         self, topic: Any, value: Any, key: Any, partition: Any, headers: Any, on_delivery: Any
@@ -88,8 +86,11 @@ class OpenChunks:
         chunk = self.chunks.get(topic)  # as ``find``, without the time for its call
         if chunk is None or size >= self.room or self._now() >= chunk.ends:
             return None
-        if chunk.owner is not (_sending_for() or this_thread.owner):
+        owner = _sending_for() or this_thread.owner
+        if owner is None:  # the caller's first record
             return None
+        if owner is not chunk.owner:
+            chunk.own(owner)
         if partition is not None and not 0 <= partition < (chunk.partition_count or 0):
             return None
         index = chunk.add(

@@ -30,7 +30,6 @@ from pegel.producer.interceptors import given_record
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
 from pegel.runtime.clock import RealClock
-from pegel.runtime.processes.caller import setting
 from pegel.sync.open_chunks import OpenChunks
 from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller, Pending, Portal
@@ -229,11 +228,13 @@ class SendBuffer(Caller):
         if record.partition is not None:
             check_partition_number(record.partition)
         self._choose(record)
+        owner = thread_owner()
         with self._lock:
             chunk = self._open.find(topic)
             if chunk is not None and lacks_partition(chunk.partition_count or 0, record.partition):
                 chunk = None
             if chunk is not None and self._open.room > 0:
+                chunk.own(owner)
                 index = chunk.add_record(record, on_delivery)
                 self._open.room -= record.size
                 return pending_record(self._portal, chunk, index)
@@ -246,7 +247,7 @@ class SendBuffer(Caller):
             if not self._portal.is_here:
                 count = self.call(self._producer._look_up(topic, record.partition))
                 self._choose(record)
-        chunk = RecordChunk(topic, count, self._clock.wall_ms(), thread_owner())
+        chunk = RecordChunk(topic, count, self._clock.wall_ms(), owner)
         chunk.add_record(record, on_delivery)
         self._begin(chunk, record.size)
         return pending_record(self._portal, chunk, 0)
@@ -323,8 +324,7 @@ class SendBuffer(Caller):
                     if self._open.chunks.get(chunk.topic) is chunk:
                         del self._open.chunks[chunk.topic]
                 chunk.close()
-                with setting(sending_for, chunk.owner):  # for the records' callbacks
-                    await self._put(chunk)
+                await self._put(chunk)
                 self._on_taken(chunk)
         except asyncio.CancelledError:
             self._lose_chunks()
