@@ -36,7 +36,7 @@ class PegelError(Exception):
 
 
 def with_outcome(error: PegelError, may_be_written: bool) -> PegelError:
-    """Return a copy of ``error`` for certain records, since others may fail with the same error."""
+    """Return a copy of ``error`` with ``may_be_written`` set; the original may be shared."""
     copy = type(error).__new__(type(error), *error.args)
     vars(copy).update(vars(error), may_be_written=may_be_written)
     copy.__cause__ = error.__cause__

@@ -17,7 +17,7 @@ import msgpack
 _OTHER_KEYS_MAX = 4096
 
 
-# What to do instead, by the name of a type that JSON cannot represent.
+# Remedies for types that JSON cannot represent, by the name of the type.
 _REMEDIES = {
     "bytes": "pass value.decode() for text, or base64.b64encode(value).decode()",
     "bytearray": "pass value.decode() for text, or base64.b64encode(value).decode()",
@@ -29,7 +29,7 @@ _REMEDIES = {
     "DataFrame": 'pass its rows, as table.to_dict("records")',
     "Series": "pass value.to_dict() or value.tolist()",
 }
-# The same, by a word in the error of Python's encoder.
+# Remedies for other errors of Python's encoder, by a word in the error's message.
 _OTHER_REMEDIES = {
     "Out of range float": (
         "JSON has neither NaN nor infinity, so pass None for a missing number; with pandas, "

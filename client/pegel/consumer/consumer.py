@@ -457,7 +457,7 @@ class Consumer(Generic[K, V]):
         return await running.seeker.ends(partitions)
 
     async def _readable_ends(self) -> dict[TopicPartition, int]:
-        """As ``end_offsets``, but only up to the first open transaction that holds reading up."""
+        """Like ``end_offsets``, but stop at an open transaction that blocks this consumer."""
         return await self._offsets_at(LATEST)
 
     async def offsets_at(self, timestamp: int | datetime) -> dict[TopicPartition, int]:

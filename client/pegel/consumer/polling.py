@@ -32,7 +32,8 @@ from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, K, Topic
 
 # The default of ``auto.commit.interval.ms`` in Kafka's own consumer, in seconds.
 _COMMIT_INTERVAL = 5.0
-# Reads of up to so many records are prepared in runs.
+# Reads of at most this many records are prepared in runs: one poll takes the records for several
+# reads, and ``Progress`` returns them without the event loop.
 _SMALL_READ = 10
 # Seconds for which a read may wait for a backlog to be fetched, to return ``max_records``.
 _FILL_TIMEOUT = 0.5
@@ -75,7 +76,7 @@ class Poller(Generic[K, V]):
     async def _first_of_run(
         self, reader: object, ends: float | None, size: int
     ) -> ConsumerBatch[K, V] | None:
-        """Return ``size`` records; ``Progress`` may then return the next reads by itself."""
+        """Take a run, and return its first ``size`` records."""
         run = await self._next_run(reader, ends, size, fills=True)
         if run is None or len(run) <= size:
             return run
@@ -93,7 +94,7 @@ class Poller(Generic[K, V]):
         if run is not None:
             self._progress.expire_at(self._runs.on_taken(), self._runs.now)
             if len(run) > size and self._group is not None:
-                # One of the records may take long, and those before it must be committed meanwhile.
+                # If one record takes long, the timer commits the records before it.
                 if self._run_timer is not None:
                     self._run_timer.cancel()
                 self._run_timer = asyncio.get_running_loop().call_later(

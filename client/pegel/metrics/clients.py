@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 BYTES = (256.0, 1_024.0, 4_096.0, 16_384.0, 65_536.0, 262_144.0, 1_048_576.0)
 # Partitions whose lag is shown individually.
 MAX_LAG_SERIES = 1_000
-# Each of these has a series from the start: increase() misses the event with which a series begins.
+# These counters start at 0, because Prometheus's increase() misses the first value of a series.
 _ERRORS = (
     "CLUSTER_AUTHORIZATION_FAILED",
     "INVALID_PRODUCER_EPOCH",

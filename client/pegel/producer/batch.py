@@ -269,7 +269,7 @@ class ProducerBatch:
         self.encoded = None
 
     def on_awaited(self, first: int, count: int) -> None:
-        """Somebody awaits these records, and so gets their error."""
+        """Note that a caller awaits these records: it gets their error, so no flush needs to."""
         if self.done and self.error is None:
             return
         bits = _bits(first, count)
@@ -549,7 +549,7 @@ class Callbacks:
         self.contexts.append(context)
 
     def taking_errors(self) -> int:
-        """Return one bit for each record whose callback is the program's."""
+        """Return one bit for each record whose callback passes an error on to the program."""
         pairs = zip(self.indexes, self.functions, strict=False)
         return sum([1 << index for index, on_delivery in pairs if takes_errors(on_delivery)])
 
@@ -701,7 +701,7 @@ class ManyDelivery:
         return None
 
     def _places(self) -> list[tuple[ProducerBatch, int, int]]:
-        """Where the records are now: each batch or half, with the first index and the count."""
+        """Return each batch or half that has some of the records, with first index and count."""
         found: list[tuple[ProducerBatch, int, int]] = []
         parts = list(self._parts)
         while parts:

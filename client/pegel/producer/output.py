@@ -37,8 +37,11 @@ class ProducerOutput:
         while batches:
             batch = batches.pop()
             owners = [owner for _, owner in batch.owners if owner is not None]
-            counts = (owners or batch.is_counted_on) if whose is None else any(map(whose, owners))
-            if counts and not batch.done:
+            if whose is None:  # a record whose ``send`` has timed out holds nothing back
+                is_needed = bool(owners) or batch.is_counted_on
+            else:
+                is_needed = any(map(whose, owners))
+            if is_needed and not batch.done:
                 waiter = batch.waiter()
                 try:
                     await waiter

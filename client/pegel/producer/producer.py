@@ -214,7 +214,7 @@ class Producer(Generic[K_contra, V_contra]):
             TopicNotFoundError, RecordTooLargeError, BufferFullError, ClosedError.
         """
         reservations = self._reservations
-        # If this task has made the last call, it is in the right loop; that check would be slower.
+        # Checking the loop and finding the owner are slow, and needless for the last call's task.
         if get_ident() != reservations.thread or current_task(self._loop) is not reservations.task:
             self._check_loop()
             if reservations.thread:

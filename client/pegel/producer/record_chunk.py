@@ -206,7 +206,7 @@ class RecordChunk:
         return sum(delivery.count for _, delivery in self.parts)
 
     def tell(self) -> list[tuple[int, OnDelivery, Context]]:
-        """Have the callbacks called for records in batches; return the others, with their indexes.
+        """Pass the callbacks on to the batches; return those whose records are in no batch.
 
         Each callback runs in a context in which its sends belong to the owner of its record.
         """

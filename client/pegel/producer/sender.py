@@ -179,15 +179,15 @@ class Sender:
         await self.memory.acquire(size, timeout)
 
     def withdraw(self, delivery: ManyDelivery, *, is_cancelled: bool) -> bool:
-        """Take back what no broker has got of a send that has timed out, or was cancelled.
+        """After a timeout or a cancellation, take back the records that no broker has got.
 
         Returns whether any of its records may be written.
         """
         self.reservations.end_all()
         for batch, first, count in delivery._places():
             queue = self.queues[batch.topic, batch.partition]
-            # A batch that brokers have only refused leaves a gap in the sequence numbers, as one
-            # that expires does. A transaction would not survive that.
+            # A batch that every broker has refused so far can be dropped too. That leaves a gap in
+            # the sequence numbers, which a new epoch repairs, but which would abort a transaction.
             is_refused = not batch.unrefused and self._gate is None and batch in queue.pending
             if batch.done or (batch.is_sealed and not (is_refused and count == len(batch))):
                 batch.on_late(first, count, current_owner(), not is_cancelled)

@@ -113,7 +113,7 @@ class Queue:
         """Wait for the loop's sends, so that the next job does not fail for one of them."""
         if self._stopped:
             return
-        if self._results is None:  # a failure stays for the program's ``flush`` or ``close``
+        if self._results is None:  # before the first job, failures are left for ``flush``
             await self._supply.results_of(current_owner()).settle()
         elif (error := await self._supply.wait_for_output(self._results)) is not None:
             _log.warning("%s", describe_failed_send(error))  # that job was not accepted anyway

@@ -47,7 +47,7 @@ class Cursor:
         self._until = 0.0
 
     def expire_at(self, until: float, now: Callable[[], float]) -> None:
-        """Return no more records once ``now`` says that this time has come."""
+        """Return no more records once the clock ``now`` has reached this time."""
         self._until, self._now = until, now
 
     @property
@@ -70,7 +70,7 @@ class Cursor:
         return batch.part(0, size)
 
     def take_part(self, size: int) -> Any:
-        """As ``take``, for the next part, if the parts have this size."""
+        """Return the next part; ``None`` as in ``take``, or if the parts have another size."""
         batch, start, now = self._batch, self._next, self._now
         if batch is None or size != self._size or self._state.generation != self._generation:
             return None

@@ -105,7 +105,7 @@ class FetchBuffer:
         return batch
 
     def next_run(self, size: int, runs: Runs) -> ConsumerBatch | None:
-        """As ``next_batch``, with the records for one or more reads of this size."""
+        """Like ``next_batch``, but return the records for one or more reads of this size."""
 
         def length(tp: TopicPartition) -> tuple[int, int]:
             rests = self._rests.get(tp)

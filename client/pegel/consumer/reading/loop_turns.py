@@ -52,16 +52,17 @@ class Runs:
         self._began: float | None = None
 
     def on_taken(self) -> float:
-        """The reader gets a run, or a single read. Returns when the run ends, as ``now`` counts."""
+        """Note that the reader gets a run; return when the run expires, by the clock ``now``."""
         self._began = self.now()
         return self._began + (_LONGEST_TURN if calling_thread.get() is None else RUN_SECONDS)
 
     def on_back(self) -> None:
+        """Double the next run if the reader has come back quickly; otherwise start again at 1."""
         if self._began is not None:
             is_quick = self.now() < self._began + 2 * RUN_SECONDS
             self._records = min(2 * self._records, _LONGEST_RUN) if is_quick else 1
         self._began = None
 
     def length(self, size: int, waiting: int) -> int:
-        """Return a whole number of reads of ``size``, in records, if so many are ``waiting``."""
+        """Return how many of the ``waiting`` records form the next run: a multiple of ``size``."""
         return max(1, min(self._records, waiting) // size) * size

@@ -126,11 +126,11 @@ class Progress:
         return first
 
     def next_part(self, reader: object, size: int) -> ConsumerBatch[Any, Any] | None:
-        """As ``next_record``, for a batch that is read in parts."""
+        """Return the next part of a batch that is read in parts; see ``next_record``."""
         return self._at.take_part(size) if reader is self._reader else None
 
     def expire_at(self, until: float, now: Callable[[], float]) -> None:
-        """From this time on, the rest of the batch just returned needs a new read."""
+        """From this time on, the reader has to poll again for the rest of its latest batch."""
         self._at.expire_at(until, now)
 
     def _singly(self, batch: ConsumerBatch[Any, Any]) -> Iterator[ConsumerRecord[Any, Any]]:
