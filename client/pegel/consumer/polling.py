@@ -13,10 +13,10 @@ from contextlib import suppress
 from functools import partial
 from typing import Generic, cast
 
-from pegel.cluster.outbox import Results
 from pegel.cluster.owners import current_owner
 from pegel.config import ConsumerOptions
 from pegel.consumer.commits.group_offsets import GroupOffsets
+from pegel.consumer.commits.output_gate import ConsumerResults
 from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.consumer.group.session import GroupSession
 from pegel.consumer.group.standalone import StandaloneGroup
@@ -32,7 +32,8 @@ from pegel.types import CommittedOffset, ConsumerBatch, ConsumerRecord, K, Topic
 
 # The default of ``auto.commit.interval.ms`` in Kafka's own consumer, in seconds.
 _COMMIT_INTERVAL = 5.0
-# Reads of up to so many records are prepared in runs.
+# Reads of at most this many records are prepared in runs: one poll takes the records for several
+# reads, and ``Progress`` returns them without the event loop.
 _SMALL_READ = 10
 # Seconds for which a read may wait for a backlog to be fetched, to return ``max_records``.
 _FILL_TIMEOUT = 0.5
@@ -54,7 +55,7 @@ class Poller(Generic[K, V]):
         fetcher: Fetcher,
         buffer: FetchBuffer,
         group: GroupSession | StandaloneGroup | None,
-        results: Results,
+        results: ConsumerResults,
         deserializers: Deserializers[K, V] | None,
     ) -> None:
         self._lifecycle, self._subscription, self._progress = lifecycle, subscription, progress
@@ -75,7 +76,7 @@ class Poller(Generic[K, V]):
     async def _first_of_run(
         self, reader: object, ends: float | None, size: int
     ) -> ConsumerBatch[K, V] | None:
-        """Return ``size`` records; ``Progress`` may then return the next reads by itself."""
+        """Take a run, and return its first ``size`` records."""
         run = await self._next_run(reader, ends, size, fills=True)
         if run is None or len(run) <= size:
             return run
@@ -93,7 +94,7 @@ class Poller(Generic[K, V]):
         if run is not None:
             self._progress.expire_at(self._runs.on_taken(), self._runs.now)
             if len(run) > size and self._group is not None:
-                # One of the records may take long, and those before it must be committed meanwhile.
+                # If one record takes long, the timer commits the records before it.
                 if self._run_timer is not None:
                     self._run_timer.cancel()
                 self._run_timer = asyncio.get_running_loop().call_later(
@@ -180,7 +181,7 @@ class Poller(Generic[K, V]):
             if not self._lifecycle.is_stopped:
                 if group is not None:
                     group.offsets.gate.on_reading()
-                self._results.forget()
+                self._results.forget_told()
             while True:
                 if records is not None and buffer.is_filling(records, across=across):
                     await self._wait_while(partial(buffer.is_filling, records, across=across), ends)
@@ -195,6 +196,8 @@ class Poller(Generic[K, V]):
                 except TimeoutError:
                     break
         except PegelError:
+            if group is not None:  # the program has yet to deal with this error
+                group.offsets.gate.is_reading = False
             await asyncio.sleep(0)  # a caller that retries at once lets other tasks run
             raise
         finally:

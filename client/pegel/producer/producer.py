@@ -50,7 +50,6 @@ from pegel.producer.batch import (
     Delivery,
     ManyDelivery,
     OnDelivery,
-    call_back,
     deliver,
     tell,
 )
@@ -215,7 +214,7 @@ class Producer(Generic[K_contra, V_contra]):
             TopicNotFoundError, RecordTooLargeError, BufferFullError, ClosedError.
         """
         reservations = self._reservations
-        # If this task has made the last call, it is in the right loop; that check would be slower.
+        # Checking the loop and finding the owner are slow, and needless for the last call's task.
         if get_ident() != reservations.thread or current_task(self._loop) is not reservations.task:
             self._check_loop()
             if reservations.thread:
@@ -608,18 +607,14 @@ class Producer(Generic[K_contra, V_contra]):
         chunk.parts = [(chosen, delivery) for _, chosen, delivery in parts]
         check_goes_on = partial(self._check_goes_on, transaction)
         await self._appender.put_parts(
-            chunk.topic, count, chunk.columns, parts, deadline, check_goes_on, chunk.owner
+            chunk.topic, count, chunk.columns, parts, deadline, check_goes_on, chunk.owners
         )
         chunk.tell()
 
     def _lose_chunk(self, chunk: RecordChunk, error: PegelError) -> None:
         """Fail the records of ``chunk`` that were not put into a batch."""
-        chunk.error = error
-        for on_delivery in chunk.tell():
-            call_back(on_delivery, error, None)
-        assert chunk.owner is not None
         self._sender.stats.on_failed(len(chunk) - chunk.put, error)
-        chunk.loss = self._sender.losses.add(error, chunk.owner, chunk.untold)
+        chunk.fail(error, self._sender.losses)
         if self._transactor is not None:
             self._transactor.on_lost(error, in_doubt=False)
 
@@ -632,7 +627,6 @@ class Producer(Generic[K_contra, V_contra]):
             PegelError: the first failure of this thread, task or job, or of one that has ended,
                 unless a call or callback has received it. If a ``send`` has timed out or was
                 cancelled, and its record has failed before this call, that was logged instead.
-                A consumer's loop that sends nothing itself also gets the failures of its workers.
             RequestTimeoutError: not done within ``timeout`` seconds (by default, only the
                 ``delivery_timeout`` of each record limits the wait).
         """

@@ -179,15 +179,15 @@ class Sender:
         await self.memory.acquire(size, timeout)
 
     def withdraw(self, delivery: ManyDelivery, *, is_cancelled: bool) -> bool:
-        """Take back what no broker has got of a send that has timed out, or was cancelled.
+        """After a timeout or a cancellation, take back the records that no broker has got.
 
         Returns whether any of its records may be written.
         """
         self.reservations.end_all()
         for batch, first, count in delivery._places():
             queue = self.queues[batch.topic, batch.partition]
-            # A batch that brokers have only refused leaves a gap in the sequence numbers, as one
-            # that expires does. A transaction would not survive that.
+            # A batch that every broker has refused so far can be dropped too. That leaves a gap in
+            # the sequence numbers, which a new epoch repairs, but which would abort a transaction.
             is_refused = not batch.unrefused and self._gate is None and batch in queue.pending
             if batch.done or (batch.is_sealed and not (is_refused and count == len(batch))):
                 batch.on_late(first, count, current_owner(), not is_cancelled)
@@ -453,7 +453,7 @@ class Sender:
                 broker.connecting_since = now
                 broker.connecting = self._loop.create_task(self._check_leader(broker, delayed))
             queues = [queue for queue in queues if not queue.attempts]
-        while len(broker.in_flight) < limits.max_in_flight and not connection.paused:
+        while queues and len(broker.in_flight) < limits.max_in_flight and not connection.paused:
             chosen, budget = plan_request(queues, limits, now, budget)
             if not chosen:
                 break
@@ -461,6 +461,7 @@ class Sender:
                 del self._active[queue]  # to the end, so that others go first in the next run
                 self._active[queue] = None
             self._send(broker, connection, {queue: queue.take() for queue in chosen}, now)
+            queues = [queue for queue in queues if queue.pending]
         return budget
 
     async def _connect(self, broker: BrokerState, connection: Connection | None) -> None:

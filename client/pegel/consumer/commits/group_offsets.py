@@ -23,7 +23,6 @@ from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
 from pegel.cluster.ending import ClosingWait, current_ending
 from pegel.cluster.list_offsets import EARLIEST, LATEST
-from pegel.cluster.outbox import Results
 from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.commits.commit_hold import CommitHold
@@ -35,7 +34,7 @@ from pegel.consumer.commits.offsets import (
     not_deleted,
     not_in_time,
 )
-from pegel.consumer.commits.output_gate import OutputGate
+from pegel.consumer.commits.output_gate import ConsumerResults, OutputGate
 from pegel.consumer.commits.topic_ids import SendCommit, TopicIds, commit_unless_deleted, is_deleted
 from pegel.consumer.fetching.fetcher import Fetcher
 from pegel.consumer.reading.progress import Progress, RewindPoint
@@ -73,7 +72,7 @@ class GroupOffsets:
         subscription: Subscription,
         progress: Progress,
         fetcher: Fetcher,
-        results: Results,
+        results: ConsumerResults,
         ends: Ends | None,
         transaction_wait: Callable[[], float],
     ) -> None:
@@ -104,6 +103,17 @@ class GroupOffsets:
 
     async def _all_committed(self, timeout: float) -> dict[TopicPartition, CommittedOffset]:
         return await fetch_offsets(self._coordinator, None, timeout=timeout, require_stable=False)
+
+    def has_uncommitted(self) -> bool:
+        """Whether the program has got records that a commit has yet to include."""
+        partitions = self._subscription.states
+        if self._auto is not None:
+            return self._progress.busy or any(
+                self._hold.holds(tp) or self.gate.holds(tp) for tp in partitions
+            )
+        return self._options.commit != "none" and any(
+            self._progress.uncommitted_from(tp) is not None for tp in partitions
+        )
 
     # -- where reading starts
 
@@ -245,9 +255,13 @@ class GroupOffsets:
         self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, *, in_hook: bool
     ) -> None:
         """Commit what the program asks for, except for outdated offsets. Raises PegelError."""
-        offsets, ids = self._without_deleted(offsets, in_hook=in_hook), self._subscription.topic_ids
+        ids = self._subscription.topic_ids
+        if self._recreated:
+            offsets = self._without_deleted(offsets, in_hook=in_hook)
         if not in_hook:  # ``on_assigned`` may commit the offsets at which partitions are to start
-            await self.find_positions((tp for tp in offsets if tp in self._given_up), timeout)
+            if returned := [tp for tp in offsets if tp in self._given_up]:
+                await self.find_positions(returned, timeout)
+            self._fetcher.deletions.check()
         current = {tp: at for tp, at in offsets.items() if not self._is_outdated(tp, at.offset)}
         if len(current) < len(offsets):
             self._log.warning(
@@ -259,7 +273,8 @@ class GroupOffsets:
         try:
             async with by_hand(self._auto, current, timeout) as left:
                 self._forget_waiting(current)
-                await self._send_with_starts(current, left, ids)
+                send = self._send_with_starts if self._unsaved_starts else self._send_owned
+                await send(current, left, ids)
         except PegelError as error:
             if self._auto is not None and (
                 error.retriable or error.code is ErrorCode.REQUEST_TIMED_OUT

@@ -126,11 +126,11 @@ class Progress:
         return first
 
     def next_part(self, reader: object, size: int) -> ConsumerBatch[Any, Any] | None:
-        """As ``next_record``, for a batch that is read in parts."""
+        """Return the next part of a batch that is read in parts; see ``next_record``."""
         return self._at.take_part(size) if reader is self._reader else None
 
     def expire_at(self, until: float, now: Callable[[], float]) -> None:
-        """From this time on, the rest of the batch just returned needs a new read."""
+        """From this time on, the reader has to poll again for the rest of its latest batch."""
         self._at.expire_at(until, now)
 
     def _singly(self, batch: ConsumerBatch[Any, Any]) -> Iterator[ConsumerRecord[Any, Any]]:
@@ -208,7 +208,7 @@ class Progress:
                 at.finished = max(at.finished, min(committed.offset, at.reached))
             if (mark := self._marks.get(tp)) is not None:
                 done = min(committed.offset, self.position(mark.state))
-                self._marks[tp] = mark._replace(offset=max(mark.offset, done))
+                self._marks[tp] = RewindPoint(mark.state, mark.generation, max(mark.offset, done))
 
     def position(self, state: PartitionState, *, processed: bool = False) -> int:
         """Offset of the next record for the reader; ``UNKNOWN`` until it has been looked up.
