@@ -345,7 +345,7 @@ def _whom_it_waited_for(leader: Leader, began: float, ended: float, timed_out: b
     if not waited_for:
         return f"it waited for this broker's disk, or for a processor; the ISR is {isr}"
     if timed_out:  # it is still waiting, for the replica that is furthest behind
-        last = min(waited_for, key=lambda i: (followers[i].stored_offset, followers[i].fetched_at))
+        last = min(waited_for, key=lambda i: (followers[i].stored_offset, followers[i].reported_at))
     else:  # the last confirmation has completed it
         last = max(waited_for, key=lambda i: followers[i].confirmed_at)
     return f"it waited for replicas, broker {last} was last; the ISR is {isr}"

@@ -156,7 +156,7 @@ async def test_a_fetch_waits_for_a_sync_only_if_it_gains_nothing_by_going_ahead(
     case, is_fetchable, waits
 ):
     async with following(is_throttled=case.startswith("catching up")) as follower:
-        follower.session.takes_confirmations = case != "no confirmations"
+        follower.session.on_answered(7, takes_confirmations=case != "no confirmations")
         if case.endswith("far ahead of the disk"):
             follower.log.checkpoints.directory.backlog.limit = 0
         follower.receive(records=batches(6))

@@ -2,6 +2,7 @@
 
 import asyncio
 import random
+from dataclasses import replace
 from unittest.mock import patch
 
 import pytest
@@ -12,6 +13,7 @@ from dev.support.waiting import until
 from pegel.protocol.errors import ProtocolError
 from pegel_broker.handlers import fetch
 from pegel_broker.replication import stream_frames
+from pegel_broker.replication.follower.fetcher_session import FetchedPartition, FetcherSession
 from pegel_broker.replication.leader import follower_fetch
 from pegel_broker.replication.stream_frames import Pushed
 
@@ -167,6 +169,48 @@ async def test_only_the_connection_of_a_session_can_confirm_its_records():
         follower.queues.release(*SYNC_QUEUES)
         await answer
         assert committed == [1, 2]
+
+
+async def test_no_fetch_goes_ahead_of_a_sync_before_the_leader_has_offered_confirmations():
+    """An older leader may take each fetch offset for an acknowledgement."""
+    async with Replicas(2) as replicas:
+        leader, follower = await _begin(replicas)
+        follower.queues.hold(*SYNC_QUEUES)
+        answer = replicas.produce(1, b"only written")
+        await until(lambda: follower.log.state.durability.written_offset == 2)
+        (fetcher,) = follower.manager._fetchers._fetchers.values()
+        fresh = FetcherSession(1000)
+        for key, following in fetcher._followed.partitions.items():
+            fresh.add(key, FetchedPartition(following.replica, following.epoch))
+        offsets = []
+        for is_offered in (False, True, None, False):
+            if is_offered is None:
+                fresh.reset()
+            else:
+                fresh.on_answered(7, takes_confirmations=is_offered)
+            offsets.append(
+                [each.fetch_offset for t in fresh.next_request()[0] for each in t.partitions]
+            )
+        follower.queues.release(*SYNC_QUEUES)
+        assert offsets == [[], [2], [], []]
+        assert not (await answer).error
+        assert leader.high_watermark == 2
+
+
+async def test_a_hanging_sync_is_reported_while_another_partition_keeps_confirming(monkeypatch):
+    monkeypatch.setattr(follower_fetch, "NEWS_WAIT_SECONDS", 0.05)
+    async with Replicas(2, fetch_wait_max_ms=FOR_EVER_MS) as replicas:
+        leader, follower = await _begin(replicas, partitions=2)
+        other = follower.replica(1).log
+        other.update_config(replace(other.config, write_caching=True))
+        other.state.is_listed_as_synced = False
+        follower.queues.hold(*SYNC_QUEUES)
+        answer = replicas.produce(1, b"only written")
+        async with asyncio.timeout(20):
+            while leader.replica().core.follower_end_offset(2) < 2:
+                await replicas.produce(1, b"confirmed at once", partition=1)
+        follower.queues.release(*SYNC_QUEUES)
+        assert not (await answer).error
 
 
 @pytest.mark.parametrize("seed", range(20))

@@ -72,7 +72,7 @@ class AlterPartitionManager:
         """Start the task that sends ISR changes.
 
         ``alter`` sends a request to the active controller. ``lag_time_max`` is in seconds.
-        ``heard_at()`` returns the time of each follower's last fetch, for ``FollowerLinks.look``.
+        ``heard_at()`` returns when each follower was last heard, for ``FollowerLinks.look``.
         """
         self._links = links
         self._pace = pace

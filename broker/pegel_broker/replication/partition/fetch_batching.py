@@ -1,4 +1,4 @@
-"""Groups the records for a follower into at most 100 responses a second, if nobody is waiting.
+"""Groups the records for a follower into at most 100 frames a second, if nobody is waiting.
 
 With acks=0 or 1 and no consumer at the end of the log, it does not matter exactly when a follower
 gets the records. A response for each batch would cost the brokers more than the append, mostly for

@@ -45,7 +45,7 @@ class FollowerLinks:
     """The links between one leader and the brokers that follow it."""
 
     def __init__(self, silence_max: float, pause_max: float) -> None:
-        """Create the links. A follower is silent after ``silence_max`` seconds without a fetch."""
+        """A follower is silent after ``silence_max`` seconds without a fetch or a confirmation."""
         self.silence_max = silence_max
         self._pause_max = pause_max
         self._probations: defaultdict[int, Probation] = defaultdict(Probation)
@@ -61,8 +61,8 @@ class FollowerLinks:
     def look(self, now: float, heard_at: Mapping[int, float]) -> None:
         """Update the set of silent followers.
 
-        ``heard_at`` has the time of each follower's last fetch, or infinity if one of its fetches
-        is waiting here.
+        ``heard_at`` has the time of each follower's last sign of life, or infinity if one of its
+        fetches is waiting here, and has had no push.
         """
         awake = self.pauses.awake_since
         self.silent = {f for f, at in heard_at.items() if now - max(at, awake) > self.silence_max}

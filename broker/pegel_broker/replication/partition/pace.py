@@ -158,7 +158,7 @@ class ReplicaPace:
                 or broker not in self._watched(replica, sample.leader)
             ):
                 del self._samples[broker]
-            # A record that is appended just after a fetch needs two round trips to be replicated.
+            # A record that is appended between a response and the next fetch needs two round trips.
             # Allow for both, so that network distance alone never makes a follower count as slow.
             elif now - sample.at > threshold + 2 * self._round_trip(broker):
                 self._hold_ups.on_overdue(now, broker, sample.at)
