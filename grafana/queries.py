@@ -81,9 +81,14 @@ NODES_DOWN = f"({_VANISHED} > {_DOWN} or {_DOWN})"
 
 # These return something only if nothing is missing from a sum or a maximum.
 ALL_NODES_REPORT = f"{NODES_DOWN} == 0"
-ALL_LEADERS_REPORT = (
-    f"{of_leaders('pegel_leader_partitions')} >= {on_controller('pegel_controller_partitions')}"
+# Nodes are scraped at different moments, so the leaders do not add up for one scrape when a topic is
+# created or deleted, or a leader moves. That is no reason for doubt while nothing else is wrong.
+_BETWEEN_SCRAPES = (
+    f"max(max_over_time(cluster:pegel_partitions_reported:bool{{{CLUSTER}}}[1m])) == 1"
+    f" and {ALL_NODES_REPORT} and max(pegel_metadata_outdated{{{CLUSTER}}}) == 0"
+    f" and {on_controller('pegel_controller_offline_partitions')} == 0"
 )
+ALL_LEADERS_REPORT = f"({of_leaders('pegel_leader_partitions')} >= {on_controller('pegel_controller_partitions')} or {_BETWEEN_SCRAPES})"
 
 
 def or_none(expr: str, legend: str, nothing: str, unless: str = "") -> tuple[Query, Query]:

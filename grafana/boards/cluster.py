@@ -47,6 +47,13 @@ def _quantiles(buckets: str, *further: float, name: str = "") -> Iterator[Query]
         )
 
 
+def _by_acks(quantile: float) -> Query:
+    """Return a quantile of the time of a write. A mode that nobody uses has no line."""
+    buckets = f"sum by (le, acks) (rate(pegel_produce_duration_seconds_bucket{{{N}}}{RATE}))"
+    legend = f"acks={{{{acks}}}} p{quantile * 100:g}"
+    return q(f"histogram_quantile({quantile}, {buckets}) > 0", legend, "nothing is written")
+
+
 def _by_topic(metric: str) -> tuple[Query, ...]:
     rate = rate_from_zero(f"{metric}{{{N},{USER_TOPICS}}}")
     return or_none(f"sum by (topic) {rate}", "{{topic}}", "no topics")
@@ -87,6 +94,35 @@ CLUSTER = Dashboard(
                 ((0, "green"), (1, "red")),
                 green_needs=f"cluster:pegel_targets:count1d{{{C}}} and on () {ALL_NODES_REPORT}",
             ),
+        ),
+        Panel(
+            "Throughput, by ack mode",
+            (q(f"sum by (acks) (rate(pegel_produce_bytes_total{{{N}}}{RATE}))", "acks={{acks}}"),),
+            "Bps",
+            "follows your producers.",
+            "a mode that you do not expect: the busiest clients are named below.",
+        ),
+        Panel(
+            "Time of a write, by ack mode",
+            (_by_acks(0.5), _by_acks(0.99)),
+            "s",
+            "milliseconds. It is measured in the leader, and acks=0 waits for nothing.",
+            "see which phase grew; runbook: PegelSlowRequests.",
+        ),
+        Panel(
+            "acks=all: mean time by phase",
+            (
+                q(
+                    f'sum by (phase) (rate(pegel_produce_phase_seconds_total{{{N},acks="all"}}{RATE}))'
+                    f' / on() group_left (sum(rate(pegel_produce_duration_seconds_count{{{N},acks="all"}}{RATE})) > 0)',
+                    "{{phase}}",
+                    "nothing is written with acks=all",
+                ),
+            ),
+            "s",
+            "mostly disk, which is the leader's own sync, and followers, which is the wait after it.",
+            "select one node at a time to find the leader; runbook: PegelSlowRequests.",
+            stack=True,
         ),
         Panel(
             "Nodes",
@@ -133,8 +169,8 @@ CLUSTER = Dashboard(
             ),
             "s",
             "milliseconds; p99 a few times p50. With acks=all, two or three syncs are part of it.",
-            "if the syncs grew too, runbook: PegelSlowFsync. Otherwise see which phase grew on the "
-            "broker dashboard, then runbook: PegelSlowRequests.",
+            "if the syncs grew too, runbook: PegelSlowFsync. Otherwise see which phase grew, "
+            "then runbook: PegelSlowRequests.",
         ),
         Panel(
             "Lag in seconds, by group and topic",

@@ -45,15 +45,19 @@ FENCED = tile(
     ((0, "green"), (1, "orange")),
 )
 LAG_LIMITS = ((0, "green"), (60, "orange"))
+# A record that is older than its coordinator's first look has an age by its timestamp, but a wait
+# only since that look. So the two may differ by this many seconds without any reason for doubt.
+_FIRST_LOOK_SECONDS = 30
 
 
 def consumer_lag(matchers: str) -> Panel:
     waiting = f"pegel_group_waiting_seconds{{{matchers}}}"
+    age = f"pegel_group_lag_seconds{{{matchers}}}"
     lately = f"last_over_time(pegel_group_lag_records{{{matchers}}}[2m])"
     doubts = (
         f"{lately} unless on (group, topic) ({waiting})",  # a coordinator is moving
         f"time() - pegel_start_time_seconds{{{C}}} < 15",  # or has not looked yet
-        f"pegel_group_lag_seconds{{{matchers}}} >= {LAG_LIMITS[1][0]}",  # perhaps read without a commit
+        f"({age} >= {LAG_LIMITS[1][0]}) > {waiting} + {_FIRST_LOOK_SECONDS}",  # perhaps read without a commit
         f"pegel_group_lost_records{{{matchers}}}",  # deleted records are not lag
     )
     return tile(

@@ -76,6 +76,28 @@ def test_a_lag_alert_outlasts_its_coordinator_but_not_its_group(tmp_path):
     check(tmp_path, given, *((minute, alert, 1) for minute in range(19, 30)), (39, alert, None))
 
 
+@pytest.mark.parametrize(("waiting", "shown"), [("48+5x4", 58), ("0x4", None)])
+def test_the_lag_tile_has_no_gap_when_the_age_reaches_its_limit_before_the_wait(
+    tmp_path, waiting, shown
+):
+    given = node("1x4")
+    for name, values in ("lag_seconds", "54+5x4"), ("waiting_seconds", waiting):
+        given[series(f"pegel_group_{name}", group="g", topic="t")] = values
+    check(tmp_path, given, (2, panel("Consumer lag of overview"), shown))
+
+
+@pytest.mark.parametrize(("offline", "shown"), [("0x9", 0), ("0x4 1x5", None)])
+def test_a_new_topic_between_the_scrapes_of_two_nodes_leaves_no_gap(tmp_path, offline, shown):
+    given = node("1x9") | {
+        series("pegel_controller_partitions"): "1x4 2x5",
+        series("pegel_controller_offline_partitions"): offline,
+        series("pegel_metadata_outdated"): "0x9",
+        series("pegel_under_replicated_partitions"): "0x9",
+    }
+    tiles = panel("Under-replicated of overview"), panel("Consumer lag of overview")
+    check(tmp_path, given, *((5, tile, shown) for tile in tiles), *((7, t, None) for t in tiles))
+
+
 def test_records_that_a_group_may_have_passed_raise_no_alert(tmp_path):
     given = node("1x30")
     for name, values in ("lag_seconds", "60+60x30"), ("waiting_seconds", "0x30"):

@@ -135,6 +135,10 @@ def test_the_values_match_what_was_done(cluster: LocalCluster) -> None:
     total = sum(v for k, v in phases.items() if k.startswith("Produce,"))
     taken = values(cluster, "pegel_request_duration_seconds_sum")["Produce"]
     assert total == pytest.approx(taken, rel=1e-6)
+    assert values(cluster, "pegel_produce_duration_seconds_sum") == {"0": 0, "1": 0, "all": taken}
+    of_writes = values(cluster, "pegel_produce_phase_seconds_total")
+    assert sum(of_writes.values()) == pytest.approx(taken, rel=1e-6)
+    assert values(cluster, "pegel_produce_bytes_total")["all"] > received
 
 
 def test_every_listener_is_counted(cluster: LocalCluster) -> None:

@@ -18,7 +18,7 @@ from pegel_broker.handlers.request import Answer, Request
 from pegel_broker.handlers.response_fields import leader_endpoints
 from pegel_broker.replication.partition.delayed_operations import DelayedProduce
 from pegel_broker.replication.prompt_future import PromptFuture
-from pegel_broker.replication.results import PartitionProduceResult
+from pegel_broker.replication.results import LONG_AGO, PartitionProduceResult
 from pegel_broker.security.errors import CloseConnectionError
 
 # The result of a batch, or the operation that waits for the result.
@@ -100,6 +100,7 @@ def _count_failed(request: Request[ProduceRequest], topic: str | None) -> None:
 def _response(request: Request[ProduceRequest], outcomes: Outcomes) -> ProduceResponse:
     response, remaining = ProduceResponse(), iter(outcomes)
     leaders: set[int] = set()
+    stored_at = LONG_AGO
     for topic in request.message.topic_data:
         of_topic = TopicProduceResponse(name=topic.name, topic_id=topic.topic_id)
         for partition in topic.partition_data:
@@ -108,10 +109,14 @@ def _response(request: Request[ProduceRequest], outcomes: Outcomes) -> ProduceRe
             if result.error:
                 _count_failed(request, name)
                 note_refused(request, result.error)
+            if result.stored_at > stored_at:  # noqa: PLR1730 (max would cost a call)
+                stored_at = result.stored_at
             if result.leader_id >= 0:
                 leaders.add(result.leader_id)
             of_topic.partition_responses.append(_partition_response(partition.index, result))
         response.responses.append(of_topic)
+    if request.times is not None:
+        request.times.stored = stored_at
     if leaders:
         response.node_endpoints = leader_endpoints(request, leaders, NodeEndpoint)
     return response

@@ -19,6 +19,13 @@ M = TypeVar("M", bound=Message)
 M_co = TypeVar("M_co", bound=Message, covariant=True)
 
 
+class RequestTimes:
+    """What a handler tells the metrics: ``stored`` is the latest ``stored_at`` of its batches."""
+
+    __slots__ = ("stored",)
+    stored: float
+
+
 class Request(Generic[M_co]):
     """One decoded request. ``version`` determines what the response can contain.
 
@@ -32,6 +39,7 @@ class Request(Generic[M_co]):
             connection.
         push: sends a frame ahead of the response; returns False if the connection is busy.
         admitted_topics: the names that the gate has found for the message's topic ids.
+        times: None unless the request came through a connection.
     """
 
     def __init__(
@@ -62,6 +70,7 @@ class Request(Generic[M_co]):
         self.run_alone = run_alone
         self.push = push
         self.admitted_topics: dict[UUID, str] = {}
+        self.times: RequestTimes | None = None
 
     def with_message(self, message: M, version: int) -> Request[M]:
         """Return this request with another message or version. Both share ``admitted_topics``."""
@@ -69,7 +78,7 @@ class Request(Generic[M_co]):
             self.broker, message, version, self.client_id, self.peer, self.session, self.principal,
             self.listener, self.close, self.holds_up_responses, self.run_alone, self.push,
         )  # fmt: skip
-        other.admitted_topics = self.admitted_topics
+        other.admitted_topics, other.times = self.admitted_topics, self.times
         return other
 
     def topic_name(self, topic_id: UUID) -> str | None:

@@ -21,7 +21,8 @@ from pegel_controller.metadata import PartitionState
 class ApiStats:
     """The statistics of the requests for one API. Durations are in seconds.
 
-    ``allowed_wait`` is how long a request may take without counting as slow.
+    ``allowed_wait`` is how long a request may take without counting as slow. Only Produce
+    has ``received_bytes``, and the two parts of ``remote``: ``disk`` and ``followers``.
     """
 
     name: str
@@ -41,11 +42,22 @@ class ApiStats:
     remote: float = 0.0
     throttle: float = 0.0
     send: float = 0.0
+    disk: float = 0.0
+    followers: float = 0.0
+    received_bytes: int = 0
     duration: Histogram = field(default_factory=lambda: Histogram(SECONDS))
     errors: dict[int, int] = field(default_factory=dict)  # The count of each error code.
     # A function that says whether a response of this API contains an error. It is set with the
     # first response.
     has_errors: Callable[[Message], bool] | None = None
+
+    def add(self, other: ApiStats) -> None:
+        """Add what ``other`` has counted, as far as all APIs have it."""
+        for name in ("count", "failed", "slow", "queue", "local", "remote", "throttle", "send"):
+            setattr(self, name, getattr(self, name) + getattr(other, name))
+        self.duration.add(other.duration)
+        for code, count in other.errors.copy().items():
+            self.errors[code] = self.errors.get(code, 0) + count
 
 
 @dataclass(slots=True)

@@ -4,7 +4,8 @@ The phases of a request follow one another without a gap:
 
 - *queue*: from its last byte until its handler starts, behind earlier requests;
 - *local*: in the handler;
-- *remote*: until the response is available: waiting for replicas, the disk or new data;
+- *remote*: until the response is available: waiting for replicas, the disk or new data. A write
+  waits first for the leader's *disk*, and for the rest of this phase for *followers*;
 - *throttle*: held back by a quota;
 - *send*: until the response can be written: behind earlier responses, or because the client does
   not read.
@@ -14,7 +15,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Hashable, Iterable
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from uuid import UUID
 
 from pegel.protocol.api_keys import APIS, ApiKey
@@ -27,10 +28,12 @@ from pegel.protocol.schema import Message
 from pegel.runtime.logging.log_events import Event, LogLimit
 from pegel_broker.handlers.fetched_topics import topics_of
 from pegel_broker.handlers.registry import advertised
+from pegel_broker.handlers.request import RequestTimes
 from pegel_broker.log.stats import ApiStats
 from pegel_broker.network.client_stats import BROKERS, ClientStats, ClientTable
 from pegel_broker.network.error_codes import count_errors, finder, is_failure
 from pegel_broker.replication.partition.partition import Leader
+from pegel_broker.replication.results import ACKS_ALL, ACKS_LEADER, ACKS_NONE, NOT_YET
 from pegel_broker.security.errors import CloseConnectionError
 
 if TYPE_CHECKING:
@@ -53,6 +56,7 @@ _WAITS_FOR_OTHERS = {
 }
 _EVER = float("inf")
 _FETCH: Final = int(ApiKey.FETCH)
+_PRODUCE: Final = int(ApiKey.PRODUCE)
 
 
 class Sender(NamedTuple):
@@ -62,7 +66,7 @@ class Sender(NamedTuple):
     peer: str
 
 
-class ResponseSlot:
+class ResponseSlot(RequestTimes):
     """The place of one response in the order of responses, and the timestamps of its request.
 
     Times are monotonic seconds. ``allowed_wait`` is how long the client was willing to wait.
@@ -92,6 +96,7 @@ class ResponseSlot:
         self.allowed_wait = self.throttled = 0.0
         self.arrived = arrived
         self.started = self.returned = self.ready = started
+        self.stored = NOT_YET
 
 
 class _LinesPerSecond:
@@ -114,6 +119,7 @@ class Accounting:
     """The requests of one broker, by API.
 
     Attributes:
+        by_acks: the Produce requests with a valid value of acks; ``by_api`` has only the others.
         in_flight: requests whose response has not been written.
         ahead: those among them that are not the first of their connection.
     """
@@ -131,6 +137,7 @@ class Accounting:
             if "max_wait_ms" in REQUESTS[key].__annotations__
         }
         self.follower_fetch = ApiStats(FOLLOWER_FETCH)
+        self.by_acks = {acks: ApiStats("Produce") for acks in (ACKS_NONE, ACKS_LEADER, ACKS_ALL)}
         self.clients = ClientTable()
         self.postponed = 0  # decoded requests that wait for a turn of their own
         self.in_flight = 0
@@ -144,7 +151,11 @@ class Accounting:
         self._refusals = LogLimit(lambda: self._refused_at)
 
     def all(self) -> Iterable[ApiStats]:
-        return (*self.by_api.values(), self.follower_fetch)
+        """The statistics of each API. Those of Produce are a sum, which does not change."""
+        produce = ApiStats("Produce")
+        for part in (self.by_api[ApiKey.PRODUCE], *self.by_acks.values()):
+            produce.add(part)
+        return (*(self.by_api | {ApiKey.PRODUCE: produce}).values(), self.follower_fetch)
 
     def slot_for(
         self, header: RequestHeader, message: Message, arrived: float, started: float
@@ -152,13 +163,17 @@ class Accounting:
         """Begin to time a request."""
         stats = self.by_api[header.api_key]
         slot = ResponseSlot(header.correlation_id, header.api_version, stats, arrived, started)
-        if header.api_key == _FETCH:
+        untyped: Any = message
+        if header.api_key == _PRODUCE:
+            if untyped.acks in self.by_acks:
+                slot.stats = self.by_acks[untyped.acks]
+        elif header.api_key == _FETCH:
             assert isinstance(message, FetchRequest)
             slot.allowed_wait = message.max_wait_ms / 1000
             if message.replica_id >= 0 or message.replica_state.replica_id >= 0:
                 slot.stats = self.follower_fetch
         elif header.api_key in self._long_polls:
-            slot.allowed_wait = cast("Any", message).max_wait_ms / 1000
+            slot.allowed_wait = untyped.max_wait_ms / 1000
         else:
             slot.allowed_wait = stats.allowed_wait
         return slot
@@ -186,6 +201,13 @@ class Accounting:
         stats.queue += slot.started - arrived - slot.throttled
         stats.local += slot.returned - slot.started
         stats.remote += remote
+        if slot.stored >= ready:
+            stats.disk += remote
+        elif slot.stored <= slot.returned:
+            stats.followers += remote
+        else:
+            stats.disk += slot.stored - slot.returned
+            stats.followers += ready - slot.stored
         stats.send += sent - ready
         stats.duration.observe(taken)
         message = slot.message
@@ -309,6 +331,9 @@ class Accounting:
         replica = self._broker.replicas.replica(topic, partition)
         if replica is None or not isinstance(replica.core.state, Leader):
             return "the leader changed while it waited"
+        if slot.stored - slot.returned > slot.ready - slot.stored:
+            isr = list(replica.core.state.isr)
+            return f"it waited for this broker's disk, or for a processor; the ISR is {isr}"
         return _whom_it_waited_for(
             replica.core.state, slot.returned, slot.ready, ErrorCode.REQUEST_TIMED_OUT in errors
         )
@@ -343,7 +368,7 @@ def _whom_it_waited_for(leader: Leader, began: float, ended: float, timed_out: b
         return f"it waited for replicas, {names} left the ISR meanwhile; the ISR is {isr}"
     waited_for = [i for i in isr if i in followers]
     if not waited_for:
-        return f"it waited for this broker's disk, or for a processor; the ISR is {isr}"
+        return f"it waited for replicas; the ISR is {isr}"
     if timed_out:  # it is still waiting, for the replica that is furthest behind
         last = min(waited_for, key=lambda i: (followers[i].stored_offset, followers[i].fetched_at))
     else:  # the last confirmation has completed it

@@ -182,10 +182,11 @@ class RequestReader:
         if slot.stats is accounting.follower_fetch:
             channel.is_follower = True
             channel.is_low_priority = False  # every producer waits for followers
-        answer = self._call_handler(header, message, size)
+        answer = self._call_handler(header, message, size, slot)
         slot.returned = slot.ready = self._now()
         if header.api_key == _PRODUCE:
             assert isinstance(message, ProduceRequest)
+            slot.stats.received_bytes += size
             if message.topic_data:  # different applications often have the same default client id
                 channel.queue_key = message.topic_data[0].name or message.topic_data[0].topic_id
             if Pause.REQUEST not in channel.pauses:  # otherwise it has more batches to append
@@ -195,7 +196,9 @@ class RequestReader:
         else:
             self._responses.add(slot, answer)
 
-    def _call_handler(self, header: RequestHeader, message: Message, size: int) -> Answer:
+    def _call_handler(
+        self, header: RequestHeader, message: Message, size: int, slot: ResponseSlot
+    ) -> Answer:
         channel, metering, session = self._channel, self._shared.metering, self._login.session
         if session is None and header.api_key == _SASL_HANDSHAKE:
             session = self._login.meet_broker(message, channel.peer)
@@ -216,6 +219,7 @@ class RequestReader:
             partial(self._run_alone, message, size),
             self._push,
         )
+        request.times = slot
         if metering.quotas.active:
             return metering.answer(gate.answer, request, size, channel)
         return gate.answer(request)

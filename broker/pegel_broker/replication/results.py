@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 from uuid import UUID
@@ -15,6 +16,8 @@ CONSUMER_ID: Final = -1
 ACKS_NONE: Final = 0
 ACKS_LEADER: Final = 1
 ACKS_ALL: Final = -1
+NOT_YET: Final = math.inf
+LONG_AGO: Final = -math.inf
 
 
 class PartitionProduceResult:
@@ -24,6 +27,9 @@ class PartitionProduceResult:
 
     ``record_errors`` has, for each rejected record, its index in the batch and an error message
     (KIP-467).
+
+    ``stored_at`` is the monotonic time from which the batch no longer waited for the leader's disk,
+    but only for followers. The metrics of requests use it.
     """
 
     __slots__ = (
@@ -35,6 +41,7 @@ class PartitionProduceResult:
         "log_start_offset",
         "message",
         "record_errors",
+        "stored_at",
     )
 
     def __init__(
@@ -56,6 +63,7 @@ class PartitionProduceResult:
         self.leader_id = leader_id
         self.leader_epoch = leader_epoch
         self.record_errors = record_errors
+        self.stored_at = LONG_AGO if error else NOT_YET
 
 
 def acknowledged(appended: AppendResult) -> PartitionProduceResult:

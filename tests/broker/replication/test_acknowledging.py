@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from dataclasses import replace
 
 import pytest
@@ -27,6 +28,26 @@ async def test_acks_all_means_that_every_in_sync_replica_has_the_record_on_disk(
             queue.release()
             assert not early
             assert not (await answer).error
+
+
+@pytest.mark.parametrize("slow", [1, 2], ids=["leader", "follower"])
+async def test_a_result_says_when_the_leader_had_stored_the_batch(slow) -> None:
+    async with Replicas(2) as replicas:
+        replicas.create(1, 2)
+        replicas.tell()
+        await replicas.produce(1, b"both fetch and write")
+        held, other = replicas.members[slow], replicas.members[3 - slow]
+        held.queues.hold(*SYNC_QUEUES)
+        answers = []
+        for end in 2, 3:
+            answers.append(replicas.produce(1, b"one does not sync"))
+            await until(lambda end=end: other.log.stored_offset == end)
+        await turns()
+        released_at = replicas.members[1].replica().purgatory.now()
+        held.queues.release(*SYNC_QUEUES)
+        for result in await asyncio.gather(*answers):
+            assert math.isfinite(result.stored_at)
+            assert result.stored_at >= released_at if slow == 1 else result.stored_at <= released_at
 
 
 async def test_a_sync_delays_only_its_own_partition_on_leaders_and_followers() -> None:

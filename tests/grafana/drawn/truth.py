@@ -128,6 +128,15 @@ class Truth:
             "Fenced brokers": self.warning(len(self.dead)),
             "Consumer lag": self.lag_tile(),
             "Alerts firing": Tile(len(alerts), "red") if alerts else FINE,
+            "Throughput, by ack mode": self.live(
+                {"acks=0": 0, "acks=1": 0, "acks=all": POSITIVE if self.is_loaded else 0}
+            ),
+            "Time of a write, by ack mode": self.loaded(
+                dict.fromkeys(("acks=all p50", "acks=all p99"), SECONDS)
+            ),
+            "acks=all: mean time by phase": self.loaded(
+                dict.fromkeys(("queue", "local", "disk", "followers", "send"), SECONDS)
+            ),
             "Nodes": Series({}, others=(0, 1), total=len(self.alive)),
             "Alerts": self.alert_rows(alerts),
             "Leaders, by broker": self.nodes(ANY, total=self.partitions),

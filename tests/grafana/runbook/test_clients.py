@@ -57,6 +57,9 @@ def again_and_again(work: Callable[[], object]) -> Iterator[None]:
             r"api=Produce took_ms=\d{4,} .*phase=remote reason=it waited for replicas, "
             r"broker {SLOW} was last"
         ),
+        'topk by (instance) (1, rate(pegel_produce_phase_seconds_total{acks="all"}[5m]))': (
+            r'phase="followers"}'
+        ),
     },
 )
 def test_a_follower_delays_writes(trial: Trial, stage: Scene) -> None:

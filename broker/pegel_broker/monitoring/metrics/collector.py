@@ -277,11 +277,16 @@ def _requests(listener: ClientListener, node: NodeComponents) -> Iterator[Readin
     authorizer = listener.broker.authorizer
     refused = {} if authorizer is None else authorizer.refused
     yield by_label(d.refusals, [(name, refused.get(kind, 0)) for kind, name in _REFUSED])
-    apis = [stats for stats in accounting.all() if stats.count or stats.name in _ALWAYS]
-    yield from read(d.api_counters, [((stats.name,), stats) for stats in accounting.all()])
-    yield d.request_errors, _errors(apis)
-    yield d.request_duration, [((stats.name,), stats.duration) for stats in apis]
-    yield d.request_phase, _phases(apis)
+    by_api = {stats.name: stats for stats in accounting.all()}
+    apis = {name: stats for name, stats in by_api.items() if stats.count or name in _ALWAYS}
+    yield from read(d.api_counters, _labelled(by_api))
+    yield d.request_errors, _errors(apis.values())
+    yield d.request_duration, [((name,), stats.duration) for name, stats in apis.items()]
+    yield d.request_phase, _phases(apis, d.PHASES)
+    modes = dict(zip(d.ACKS, accounting.by_acks.values(), strict=True))
+    yield d.produce_duration, [((acks,), stats.duration) for acks, stats in modes.items()]
+    yield d.produce_phase, _phases(modes, d.PRODUCE_PHASES)
+    yield by_label(d.produce_bytes, [(acks, x.received_bytes) for acks, x in modes.items()])
     yield one(d.in_flight, accounting.in_flight)
     quotas = listener.broker.quotas
     waits = Counter(client.kind for client in quotas.throttled(listener.shared.now()))
@@ -310,10 +315,10 @@ def _errors(apis: Iterable[ApiStats]) -> Iterator[Point]:
             yield (stats.name, ErrorCode(code).name), count
 
 
-def _phases(apis: Iterable[ApiStats]) -> Iterator[Point]:
-    for stats in apis:
-        for phase in d.PHASES:
-            yield (stats.name, phase), max(0.0, getattr(stats, phase))
+def _phases(by_name: Mapping[str, ApiStats], phases: Sequence[str]) -> Iterator[Point]:
+    for name, stats in by_name.items():
+        for phase in phases:
+            yield (name, phase), max(0.0, getattr(stats, phase))
 
 
 def _groups(node: NodeComponents) -> Iterator[Reading]:

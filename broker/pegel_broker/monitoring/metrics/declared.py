@@ -25,6 +25,7 @@ MAX_REASSIGNMENT_SERIES = 100
 TOP_CLIENTS = 10
 
 PHASES = ("queue", "local", "remote", "throttle", "send")
+PRODUCE_PHASES = ("queue", "local", "disk", "followers", "send")
 RAFT_STATES = ("follower", "precandidate", "candidate", "leader")
 BROKER_STATES = ("active", "fenced", "shutting_down")
 ELECTION_TYPES = ("clean", "preferred", "eligible", "unclean", "offline")
@@ -49,7 +50,7 @@ LABELS = {
     "user": ("for each of those clients, its user; empty without authentication", 1),
     "host": ("for each of those clients, its address if it has a library's default id", 1),
     "outcome": ("successful, failed", 2),
-    "phase": (", ".join(PHASES), len(PHASES)),
+    "phase": ("the phases that the meaning lists", len(PHASES)),
     "type": ("the types that the meaning lists", 5),
     "group": ("groups with offsets or members, at most 1,000 with their topics", 1_000),
     "topic": (f"topics with a replica here, at most {MAX_TOPIC_SERIES:,}", MAX_TOPIC_SERIES),
@@ -161,6 +162,21 @@ request_phase = BROKER.counter(
     "api",
     "phase",
 )
+produce_duration = BROKER.histogram(
+    "produce_duration_seconds",
+    "`pegel_request_duration_seconds` of Produce, for each ack mode. With acks=0, the time ends "
+    "when the batches are handed to their logs.",
+    SECONDS,
+    "acks",
+)
+produce_phase = BROKER.counter(
+    "produce_phase_seconds_total",
+    "Where Produce requests spend their time: queue, local, disk (until the leader has written "
+    "the batches, and with acks=all synced them), followers (the rest of the wait), send.",
+    "acks",
+    "phase",
+)
+produce_bytes = BROKER.counter("produce_bytes_total", "Bytes of Produce requests.", "acks")
 in_flight = BROKER.gauge("requests_in_flight", "Requests whose response has not been written yet.")
 purgatory = BROKER.gauge("purgatory_size", f"Delayed operations: {', '.join(PURGATORIES)}.", "type")
 

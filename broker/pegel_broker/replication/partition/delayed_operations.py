@@ -48,7 +48,9 @@ class DelayedProduce(DelayedOperation):
     def complete(self, error: ErrorCode) -> None:
         self.done = True
         if error:
+            stored_at = self.result.stored_at
             self.result = PartitionProduceResult(error)
+            self.result.stored_at = stored_at
         on_done, self.on_done = self.on_done, None
         if on_done is not None:
             on_done(self.result)

@@ -32,6 +32,7 @@ from pegel_broker.network.client_stats import ClientStats
 from pegel_broker.network.error_codes import NO_FAILURES, count_errors, finder
 from pegel_broker.replication.partition.isr import ReplicaProgress
 from pegel_broker.replication.partition.partition import Leader, Partition
+from pegel_broker.replication.results import LONG_AGO, NOT_YET
 from pegel_controller.metadata.image import PartitionState
 
 SENDER = Sender(ClientStats("till"), "10.0.0.7:1234")
@@ -50,6 +51,7 @@ def _slot(stats: ApiStats, *times: float, allowed_wait: float = 0.0) -> Response
     arrived, started, returned, ready = times
     slot = ResponseSlot(1, 9, stats, arrived, started)
     slot.returned, slot.ready, slot.allowed_wait = returned, ready, allowed_wait
+    slot.stored = returned
     return slot
 
 
@@ -72,6 +74,32 @@ def test_phases_follow_each_other_without_a_gap() -> None:
     assert (stats.queue, stats.local, stats.remote, stats.send) == (0.125, 0.25, 0.5, 0.125)
     assert stats.queue + stats.local + stats.remote + stats.send == stats.duration.total == 1.0
     assert stats.count == stats.duration.count == 1
+
+
+@pytest.mark.parametrize(
+    ("stored", "disk", "followers"),
+    [(LONG_AGO, 0.0, 2.0), (1.5, 0.5, 1.5), (3.0, 2.0, 0.0), (NOT_YET, 2.0, 0.0)],
+)
+def test_a_write_waits_for_the_disk_and_then_for_followers(stored, disk, followers) -> None:
+    counted = _accounting()
+    stats, _ = _classified(counted, ProduceRequest(acks=-1))
+    slot = _slot(stats, 1.0, 1.0, 1.0, 3.0)
+    slot.stored = stored
+    counted.finished(slot, 3.0, SENDER)
+    assert (stats.disk, stats.followers) == (disk, followers)
+
+
+def test_each_ack_mode_is_counted_by_itself_and_in_the_sum_of_produce() -> None:
+    counted = _accounting()
+    for acks in (0, 1, 1, -1, -1, -1, 2):
+        stats, _ = _classified(counted, ProduceRequest(acks=acks))
+        slot = _slot(stats, 0.0, 0.0, 0.0, 0.5)
+        slot.message = _produced(int(ErrorCode.REQUEST_TIMED_OUT))
+        counted.finished(slot, 0.5, SENDER)
+    assert [stats.duration.count for stats in counted.by_acks.values()] == [1, 2, 3]
+    (whole,) = (stats for stats in counted.all() if stats.name == "Produce")
+    assert (whole.count, whole.failed, whole.duration.count, whole.remote) == (7, 7, 7, 3.5)
+    assert whole.errors == {ErrorCode.REQUEST_TIMED_OUT: 7}
 
 
 def test_fetches_of_followers_are_counted_separately() -> None:
@@ -178,6 +206,16 @@ def test_a_slow_request_names_the_follower_that_hung(
     slot.message = response
     counted.finished(slot, 10.0, SENDER)
     assert reason in caplog.text
+
+
+@pytest.mark.interpreted
+def test_no_follower_is_blamed_for_the_leaders_disk(caplog: pytest.LogCaptureFixture) -> None:
+    core, response = _hangs(timed_out=False)
+    counted = _accounting(1.0, SimpleNamespace(core=core))
+    slot = _slot(counted.by_api[ApiKey.PRODUCE], 11.0, 11.0, 11.0, 13.0)
+    slot.message, slot.stored = response, 12.9
+    counted.finished(slot, 13.0, SENDER)
+    assert "it waited for this broker's disk" in caplog.text
 
 
 @pytest.mark.interpreted

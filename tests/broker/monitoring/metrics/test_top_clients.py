@@ -101,7 +101,7 @@ async def test_a_refused_client_is_counted_each_time_and_named_once(caplog, faul
             assert await till.is_closed()
         accounting = node.node.listener.accounting
         assert ranking(accounting.clients, d.client_refused) == {"till-seven": 3}
-        produce = accounting.by_api[ApiKey.PRODUCE]
+        (produce,) = (stats for stats in accounting.all() if stats.name == "Produce")
         assert (produce.count, produce.failed) == (3, 3)
     assert caplog.text.count("client='till-seven'") == 1
 
