@@ -61,7 +61,7 @@ class _Records(Shared, heading="Records and batches"):
     )
     payload_file: str | None = option(
         type=click.Path(exists=True, dir_okay=False),
-        help="Each value is a random line of this file.",
+        help="Each value is a random record of this file, which is read as by `pegel produce`.",
     )
     keys: int = option(
         type=WholeNumber(0, 10**18),
@@ -76,10 +76,10 @@ class _Records(Shared, heading="Records and batches"):
     batch_records: int | None = option(
         type=WholeNumber(min=1), help="Records that are sent together, instead of --batch-bytes."
     )
-    linger_ms: float = option(
-        type=Amount("ms", min=0, max=10_000),
+    linger_ms: list[float] = option(
+        type=ListOf(Amount("ms", min=0, max=10_000), has_units=True),
         default=0.0,
-        metavar="MS",
+        metavar="MS,…",
         help="How long a producer waits to fill a batch. For the throughput under full load, "
         "librdkafka's default is 5.",
     )
@@ -140,6 +140,9 @@ class _Limits(Shared, heading="Limits"):
 
 
 class LoadOptions(Generated, _Records, _Clients, _Limits, Delayed):
+    compares_brokers = True
+    backlog: int | None = None
+
     acks: str = option(default="0,1,all", metavar="0,1,all", help="Values of acks to measure.")
     compression: str = option(
         type=_Codecs(CODECS, case_sensitive=False),
@@ -171,3 +174,12 @@ class LoadOptions(Generated, _Records, _Clients, _Limits, Delayed):
     @property
     def partition_counts(self) -> list[int]:
         return numbers(self.partitions, "--partitions")
+
+
+class EndToEndOptions(LoadOptions):
+    backlog: int | None = option(
+        type=Bytes(min=1),
+        metavar="SIZE",
+        help="First write this much history, such as 2GB. After --seconds, a new group reads it "
+        "while the load goes on, until that group has caught up.",
+    )

@@ -27,17 +27,21 @@ from pegel_tools.cli.shared.command_config import chosen_properties
 
 Preset = Literal["acks", "throughput", "latency", "end-to-end"]
 
-_NOT_RAW = ("records", "producers", "keys", "groups", "linger_ms")
-_NOT_LIBRDKAFKA = ("producers", "keys", "groups")
+_NOT_RAW = ("records", "producers", "keys", "groups", "linger_ms", "backlog")
+_NOT_LIBRDKAFKA = ("producers", "keys", "groups", "backlog")
 _BYTES_IN_FLIGHT = ("batch_bytes", "batch_records", "in_flight", "connections")
 _ALTERNATIVES = (
     ("payload", "payload_file"),
     ("payload_file", "record_bytes"),
     ("batch_bytes", "batch_records"),
     ("find_rate", "records"),
+    ("backlog", "records"),
+    ("backlog", "find_rate"),
+    ("backlog", "costs"),
 )
 # Where a search begins if the preset has no rate.
 _FIRST_RATE = 200.0
+_BACKLOG_BYTES_MIN = 1_000_000
 
 
 class LoadPlan:
@@ -75,6 +79,8 @@ class LoadPlan:
         self._check_modes()
         self._check_effects()
         self._check_counts()
+        if options.backlog:
+            self._check_backlog(options.backlog)
         self._check_byte_rates()
         self._check_pace()
         self.about += self._effects_on_batches()
@@ -293,6 +299,17 @@ class LoadPlan:
             unused["members"] = "--members needs --groups"
         for name in filter(given, unused):
             raise click.UsageError(unused[name])
+
+    def _check_backlog(self, size: int) -> None:
+        options = self.options
+        if self.modes != ["open"]:
+            raise click.UsageError("--backlog needs --mode open, at a fixed --rate")
+        if self.is_compacted:
+            raise click.UsageError("--backlog needs a topic that keeps its history, uncompacted")
+        if size < _BACKLOG_BYTES_MIN:
+            raise click.UsageError("--backlog needs at least 1MB: give a unit, as in 2GB")
+        if options.budget and options.budget * 1e6 < size:
+            raise click.UsageError("--backlog does not fit into --budget")
 
     def _check_byte_rates(self) -> None:
         options = self.options

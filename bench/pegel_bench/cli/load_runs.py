@@ -25,13 +25,15 @@ _CALLS_PER_SECOND_MAX = 1000
 class LoadRuns:
     def __init__(self, plan: LoadPlan) -> None:
         self._plan, self._options = plan, plan.options
-        self._codec = "none"  # of the loads that are being measured
+        # Those of the loads that are being measured.
+        self._codec, self._linger_ms = "none", 0.0
 
     def setup(self) -> dict[str, object]:
         """The report's set-up, in which a list of one number is that number."""
         options = self._options
         setup = options.setup()
         lists: dict[str, Sequence[float]] = {"record_bytes": options.record_bytes}
+        lists["linger_ms"] = options.linger_ms
         if any(isinstance(rate, BytesPerSecond) for rate in self._plan.rates):
             setup["rate"], lists["rate_bytes_per_s"] = None, self._plan.rates
         elif options.rate:
@@ -51,9 +53,11 @@ class LoadRuns:
         """Raises PegelError."""
         options, counts = self._options, self._options.partition_counts
         codecs = options.compression.split(",")
-        for size, self._codec in product(options.record_bytes, codecs):
-            of_size = _label("record bytes", size, options.record_bytes)
+        sizes, lingers = options.record_bytes, options.linger_ms
+        for size, self._codec, self._linger_ms in product(sizes, codecs, lingers):
+            of_size = _label("record bytes", size, sizes)
             of_size |= _label("compression", self._codec, codecs)
+            of_size |= _label("linger ms", f"{self._linger_ms:g}", lingers)
             if self._plan.preset in {"acks", "throughput"} and not options.find_rate:
                 self._throughput(bench, size, of_size)
             for count, modes in self._modes_by_partitions():
@@ -105,6 +109,7 @@ class LoadRuns:
             load = EndToEndLoad.like(self._load(size, count, is_open=bool(rate)))
             bench.context = labels | _label("mode", mode, self._plan.modes)
             load = paced(load, mode, rate / load.batch_records)
+            load.backlog_bytes = self._options.backlog or 0
             end_to_end(bench, load, self._plan.acks, self._plan.clients)
 
     def _search(self, bench: Bench, load: ProduceLoad, labels: dict[str, object]) -> None:
@@ -149,7 +154,7 @@ class LoadRuns:
             producers=options.producers,
             records=options.records or 0,
             keys=options.keys,
-            linger_ms=options.linger_ms,
+            linger_ms=self._linger_ms,
             times_requests=True,
             json_values=options.payload == "json",
             payload_file=options.payload_file or "",
@@ -160,7 +165,7 @@ class LoadRuns:
             if not (is_open and self._plan.client_forms_batches):
                 load.batch_records = records_in(options.batch_bytes, size)
         if given("linger_ms"):
-            load.client_settings["linger.ms"] = f"{options.linger_ms:g}"
+            load.client_settings["linger.ms"] = f"{self._linger_ms:g}"
         if given("batch_records"):
             load.client_settings["batch.num.messages"] = str(options.batch_records)
         load.client_settings |= options.client_settings

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from pegel_bench.cli.arguments import command, option
-from pegel_bench.cli.load_options import LoadOptions
+from pegel_bench.cli.load_options import EndToEndOptions, LoadOptions
 from pegel_bench.cli.running import run
 from pegel_bench.cli.shared import ClientChoice, OneSize
 from pegel_bench.cli.units import Bytes
@@ -86,8 +86,8 @@ def latency(options: LoadOptions) -> None:
     _measure("latency", options)
 
 
-@command(LoadOptions, "end-to-end", acks="1,all", rate=500.0, seconds=5.0)
-def end_to_end(options: LoadOptions) -> None:
+@command(EndToEndOptions, "end-to-end", acks="1,all", rate=500.0, seconds=5.0)
+def end_to_end(options: EndToEndOptions) -> None:
     """Measure your own load, from the producers to the consumers.
 
     \b
@@ -95,6 +95,7 @@ def end_to_end(options: LoadOptions) -> None:
     pegel bench end-to-end --producers 4 --keys 10000 --groups 2 --members 3
     pegel bench end-to-end --records 100000 --payload-file orders.jsonl
     pegel bench end-to-end --keys 1000 --find-rate --max-p99-ms 100
+    pegel bench end-to-end --acks 0,1,all --backlog 2GB
 
     A latency is the time from when a record should be sent until a consumer has it. Without
     --groups, there is one consumer. Without --rate, --records are sent as fast as possible.

@@ -5,12 +5,13 @@ from __future__ import annotations
 import contextlib
 import sys
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from pegel_bench.cli.shared import Shared, check_delay, check_shared
+from pegel_bench.cli.shared import Shared, check_comparisons, check_delay, check_shared
 from pegel_bench.shared.options import (
     INTERRUPTED,
     LIMIT_MISSED,
@@ -33,11 +34,13 @@ if TYPE_CHECKING:
     from rich.console import Console
 
     from pegel_bench.results.result import Row
-    from pegel_bench.run.bench import Bench
+    from pegel_bench.run.bench import Bench, Watcher
+    from pegel_bench.run.fleet import Interrupt
     from pegel_bench.systems.targets import Plan, Target
 
 # For tables written to a file or a pipe.
 PLAIN_WIDTH = 160
+_COMPARED_ROUNDS = 3
 
 
 def run(
@@ -59,21 +62,20 @@ def run(
     from pegel.protocol.errors import ErrorCode
     from pegel.testing import ClusterError
     from pegel_bench.probes import costs
-    from pegel_bench.probes.flush_time import flush_ms
     from pegel_bench.report.metrics import Metrics
     from pegel_bench.report.screen import Screen
     from pegel_bench.results.limits import Limits
-    from pegel_bench.run.bench import Bench, Watcher
+    from pegel_bench.run.bench import Watcher
     from pegel_bench.run.fleet import Interrupt
     from pegel_bench.shared.errors import WrongOptionError
-    from pegel_bench.systems.durability import planned, waits_for_disk
     from pegel_bench.systems.targets import kill_own, targets
 
     as_json, setup = options.as_json, setup or options.setup()
     check_shared(options)
     check_delay(options)
-    check_files()
-    topic_config = options.topic_settings
+    check_comparisons(options)
+    check_files(options.compared_files)
+    _check_topics(options)
     console = Console(stderr=as_json)
     if not console.is_terminal:
         console = Console(stderr=as_json, width=PLAIN_WIDTH)
@@ -87,7 +89,19 @@ def run(
         interrupt = stack.enter_context(Interrupt())
         screen = stack.enter_context(Screen(console))
         metrics = Metrics()
+
+        def update(text: str, phase: str, figures: list[dict[str, Any]]) -> None:
+            screen.update(text, phase, figures)
+            metrics.update(text, phase, figures)
+
+        def done(row: Row) -> None:
+            screen.done(row)
+            metrics.done(row)
+
+        watcher = Watcher(screen.say, update, done, metrics.begin)
         try:
+            if options.costs:
+                costs.check()
             if options.prometheus is not None:
                 port = stack.enter_context(metrics.serving(options.prometheus))
                 console.print(f"metrics on http://127.0.0.1:{port}/metrics", highlight=False)
@@ -97,45 +111,22 @@ def run(
                 except PegelError as error:  # another benchmark may have the port
                     if console.is_terminal:
                         console.print(f"{error}; Grafana will not show this run", highlight=False)
-            with interrupt.at_once():
-                found = stack.enter_context(targets(plan, screen.say))
-            replication, min_insync = _replication(options, found)
-            if topic_config.get("flush.messages") == "1":
-                setup["sync"] = True
-            first = found[0]
-            if first.cluster is not None and waits_for_disk(planned(first, topic_config)):
-                setup["data_folder"] = str(first.cluster.data_dir.parent)
-                setup["flush_ms"] = flush_ms(first.cluster.data_dir)
-            if options.first_warm_up is None:
-                options.first_warm_up = 8.0 if len(found) > 1 else 0.0
-
-            def update(text: str, phase: str, figures: list[dict[str, Any]]) -> None:
-                screen.update(text, phase, figures)
-                metrics.update(text, phase, figures)
-
-            def done(row: Row) -> None:
-                screen.done(row)
-                metrics.done(row)
-
-            bench = Bench(
-                found,
-                Watcher(screen.say, update, done, metrics.begin),
-                interrupt,
-                setup,
-                rounds=options.rounds or (3 if len(found) > 1 else 1),
-                processes=options.processes,
-                replication=replication,
-                min_insync=min_insync,
-                seed=options.seed,
-                first_warm_up=options.first_warm_up,
-                topic_config=topic_config,
-                budget_bytes=int(options.budget * 1e6) if options.budget else None,
-            )
-            _announce(console, bench)
-            if options.costs:
-                costs.check()
-                bench.costs = True
-            work(bench)
+            clusters = stack.enter_context(contextlib.ExitStack())
+            for count in sorted(options.broker_counts):
+                clusters.close()
+                found = []
+                with interrupt.at_once():
+                    found = clusters.enter_context(
+                        targets(replace(plan, brokers=count), screen.say)
+                    )
+                earlier_rows = [] if bench is None else bench.report.rows
+                bench = _bench(options, found, watcher, interrupt, setup)
+                bench.report.rows += earlier_rows
+                bench.cluster_case = {"brokers": count} if options.broker_counts[1:] else {}
+                _announce(console, bench)
+                work(bench)
+                if interrupt.asked:
+                    break
         except (PegelError, ClusterError, OSError) as error:
             problem = _explain(error, has_begun=bench is not None)
             is_mistake = isinstance(error, WrongOptionError) or (
@@ -167,16 +158,75 @@ def run(
         sys.exit(INTERRUPTED)
     if bench is None or not bench.report.ok:
         sys.exit(RUN_FAILED)
-    code = _check_limits(bench) if limits != Limits() else 0
+    code = _check_limits(bench, has_limits=limits != Limits())
     sys.exit(code or (UNFINISHED if bench.leftovers or not told else 0))
 
 
-def _check_limits(bench: Bench) -> int:
+def _check_topics(options: Shared) -> None:
+    """Raises click.UsageError: the brokers that would be started could not create the topics."""
+    from pegel.runtime import entry_points
+
+    config = options.topic_settings
+    if options.bootstrap is not None:
+        return
+    _replication_for(options, options.brokers, options.brokers)
+    try:
+        if config:
+            entry_points.load("pegel.bench", "validate_topic_configs")(config)
+    except ValueError as error:
+        raise click.BadParameter(str(error), param_hint="--topic-config") from None
+
+
+def _bench(
+    options: Shared,
+    found: list[Target],
+    watcher: Watcher,
+    interrupt: Interrupt,
+    setup: dict[str, Any],
+) -> Bench:
+    """Prepare the measurements on clusters that are running. Raises PegelError, OSError."""
+    from pegel_bench.probes.flush_time import flush_ms
+    from pegel_bench.run.bench import Bench
+    from pegel_bench.systems.durability import planned, waits_for_disk
+
+    replication, min_insync = _replication(options, found)
+    topic_config, first, saved = options.topic_settings, found[0], options.saved
+    if topic_config.get("flush.messages") == "1":
+        setup["sync"] = True
+    if first.cluster is not None:
+        setup["brokers"] = options.broker_counts if options.broker_counts[1:] else options.brokers
+    if first.cluster is not None and waits_for_disk(planned(first, topic_config)):
+        setup["data_folder"] = str(first.cluster.data_dir.parent)
+        setup["flush_ms"] = flush_ms(first.cluster.data_dir)
+    if options.first_warm_up is None:
+        options.first_warm_up = 8.0 if len(found) > 1 else 0.0
+    saved_rounds = max(row.round for row in saved.rows) if saved else 0
+    bench = Bench(
+        found,
+        watcher,
+        interrupt,
+        setup,
+        rounds=options.rounds or (max(_COMPARED_ROUNDS, saved_rounds) if saved or found[1:] else 1),
+        processes=options.processes,
+        replication=replication,
+        min_insync=min_insync,
+        seed=options.seed,
+        first_warm_up=options.first_warm_up,
+        topic_config=topic_config,
+        budget_bytes=int(options.budget * 1e6) if options.budget else None,
+        costs=options.costs,
+    )
+    bench.report.saved, bench.report.max_regression = saved, options.max_regression
+    return bench
+
+
+def _check_limits(bench: Bench, *, has_limits: bool) -> int:
     """Name each limit that was not shown to hold, and return the exit code."""
-    from pegel_bench.report.goals import misses
+    from pegel_bench.report import changes, goals
     from pegel_bench.results.verdict import judge
 
-    missed = misses(judge(bench.report))
+    missed = goals.misses(judge(bench.report)) if has_limits else []
+    missed += changes.misses(bench.report)
     for text in missed:
         click.echo(f"pegel: {text}", err=True)
     return LIMIT_MISSED if missed else 0
@@ -241,7 +291,7 @@ def _plan(options: Shared) -> Plan:
             raise click.BadParameter(str(error), param_hint="--bootstrap") from None
     return Plan(
         bootstrap=options.bootstrap,
-        compare=options.compare,
+        compare=tuple(text for text in options.compare if text not in options.compared_files),
         brokers=options.brokers,
         settings=parse_settings(options.settings, "--set"),
         kafka_settings=parse_settings(options.kafka_settings, "--kafka-set"),
@@ -260,9 +310,14 @@ def _replication(options: Shared, found: list[Target]) -> tuple[int, int]:
     from pegel_bench.systems.targets import broker_count
 
     running = [broker_count(target) for target in found]
-    replication = options.replication or min(3, *running)
     # Brokers that are down get replicas too, so a cluster can be measured with a short ISR.
     brokers = min(count + len(t.brokers_down) for count, t in zip(running, found, strict=True))
+    return _replication_for(options, brokers, min(running))
+
+
+def _replication_for(options: Shared, brokers: int, running: int) -> tuple[int, int]:
+    """Return the replication factor and min.insync.replicas. Raises click.BadParameter."""
+    replication = options.replication or min(3, running)
     if replication > brokers:
         raise click.BadParameter(
             f"must not exceed the number of brokers, {brokers}", param_hint="--replication"
@@ -272,9 +327,9 @@ def _replication(options: Shared, found: list[Target]) -> tuple[int, int]:
         raise click.BadParameter(
             f"must not exceed the replication factor, {replication}", param_hint="--min-insync"
         )
-    if min_insync > min(running):
+    if min_insync > running:
         raise click.BadParameter(
-            f"must not exceed the number of running brokers, {min(running)}",
+            f"must not exceed the number of running brokers, {running}",
             param_hint="--min-insync",
         )
     return replication, min_insync
@@ -296,7 +351,17 @@ def _explain(error: Exception, *, has_begun: bool) -> str:
 
 def _report(options: Shared, console: Console, bench: Bench) -> bool:
     """Write all reports; returns False if a file could not be written."""
-    from pegel_bench.report import costs, files, glance, goals, markdown, page, picture, table
+    from pegel_bench.report import (
+        changes,
+        costs,
+        files,
+        glance,
+        goals,
+        markdown,
+        page,
+        picture,
+        table,
+    )
     from pegel_tools.cli.shared.output import print_json
 
     report = bench.report
@@ -320,6 +385,7 @@ def _report(options: Shared, console: Console, bench: Bench) -> bool:
             (glance if at_a_glance else table).show(console, report)
             costs.show(console, report)
             goals.show(console, report)
+            changes.show(console, report)
         for path in filter(written.get, written):
             console.print(f"wrote {path}", highlight=False, markup=False)
     return all(written.values())

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 import click
 
+from pegel.config import parse_bootstrap
 from pegel_bench.cli.arguments import Options, option
-from pegel_bench.cli.units import Bytes, Seconds
+from pegel_bench.cli.units import Bytes, Seconds, Share
 from pegel_bench.shared.options import (
     DRIVERS,
     METRICS_PORT,
     Amount,
+    ListOf,
     OutputFile,
     bootstrap_source,
     choices,
@@ -27,6 +30,7 @@ from pegel_tools.cli.shared.value_types import SECONDS, Number, WholeNumber
 
 if TYPE_CHECKING:
     from pegel_bench.load.spec import ProduceLoad
+    from pegel_bench.results.result import Report
 
 RECORD_BYTES = Bytes(1, 16_000_000)
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -34,6 +38,7 @@ CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 _DELAY_MS_MAX = 100
 # A setting with one of these in its name is the user's own choice of syncs.
 _OF_SYNCS = ("flush.", "write.caching")
+_KEYWORDS = ("kafka", "no-sync")  # of --compare
 # These choose what is shown, so they are no part of a report's set-up.
 _NOT_SETUP = {"client_set", "details", "listed", "markdown_file", "picture_file", "rows"}
 
@@ -60,14 +65,18 @@ class _Clusters(Options, heading="Clusters"):
     )
     compare: tuple[str, ...] = option(
         multiple=True,
-        metavar="kafka|NAME=HOST:PORT",
-        help="Alternate with this cluster (A B B A …). kafka starts Apache Kafka here, "
-        "which needs java and mvn. May be repeated.",
+        metavar="WHAT",
+        help="Compare with a FILE that --json has saved, or take turns (A B B A …) with another "
+        "cluster: no-sync is Pegel without syncs, kafka starts Apache Kafka, which needs java and "
+        "mvn, and NAME=HOST:PORT is running already. May be repeated.",
     )
-    brokers: int = option(
-        type=WholeNumber(1, 99),
+    broker_counts: list[int] = option(
+        "--brokers",
+        type=ListOf(WholeNumber(1, 99)),
         default=3,
-        help="Number of brokers of each cluster started here.",
+        metavar="N,…",
+        help="Number of brokers of each cluster started here. A list is for acks, throughput, "
+        "latency and end-to-end.",
     )
     replication: int | None = option(
         type=WholeNumber(1, 99),
@@ -108,6 +117,12 @@ class _Results(Options, heading="Results"):
     rounds: int | None = option(
         type=WholeNumber(1, 1000), help="Number of rounds.  [default: 1; 3 with --compare]"
     )
+    max_regression: float | None = option(
+        type=Share(min=0),
+        metavar="N%",
+        help="With --compare FILE: exit with code 3 if a figure is worse by more than this, and by "
+        "more than the spread of its rounds.",
+    )
     seed: int = option(type=int, default=0, help="Seed of record values.")
     as_json: bool = option("--json", is_flag=True, help="Print one JSON document, not a table.")
     costs: bool = option(
@@ -146,6 +161,7 @@ class _Defaults:
     at_a_glance: bool = False
     separate_roles: bool = False
     has_load: bool = False  # it measures how fast records are written
+    compares_brokers: bool = False  # it takes a list for --brokers
 
 
 class Shared(_Clusters, _Results, _Defaults):
@@ -159,6 +175,33 @@ class Shared(_Clusters, _Results, _Defaults):
         """The command's own options, for the report."""
         others = _NOT_SETUP | Shared.headings().keys()
         return {name: getattr(self, name) for name in self.headings() if name not in others}
+
+    @property
+    def brokers(self) -> int:
+        """The number of brokers; the smallest of a list."""
+        return min(self.broker_counts)
+
+    @property
+    def compared_files(self) -> list[str]:
+        return [text for text in self.compare if text not in _KEYWORDS and os.path.exists(text)]
+
+    @property
+    def compared_clusters(self) -> list[str]:
+        """The values of --compare that have to name running clusters."""
+        return [text for text in self.compare if text not in (*_KEYWORDS, *self.compared_files)]
+
+    @cached_property
+    def saved(self) -> Report | None:
+        """The run of --compare FILE. Raises click.UsageError."""
+        from pegel_bench.results.saved import read_saved
+        from pegel_bench.shared.errors import WrongOptionError
+
+        if len(self.compared_files) > 1:
+            raise click.UsageError("--compare takes only one saved run")
+        try:
+            return next(map(read_saved, self.compared_files), None)
+        except WrongOptionError as error:
+            raise click.BadParameter(str(error), param_hint="--compare") from None
 
     @cached_property
     def topic_settings(self) -> dict[str, str]:
@@ -180,11 +223,14 @@ class Shared(_Clusters, _Results, _Defaults):
         return config
 
     @property
+    def chooses_syncs(self) -> bool:
+        texts = (*self.topic_config, *self.settings, *self.kafka_settings)
+        return self.sync is not None or any(word in t for t in texts for word in _OF_SYNCS)
+
+    @property
     def wants_like_for_like(self) -> bool:
         """Whether a load meets Apache Kafka with defaults that differ in their syncs."""
-        texts = (*self.topic_config, *self.settings, *self.kafka_settings)
-        is_chosen = self.sync is not None or any(word in t for t in texts for word in _OF_SYNCS)
-        return self.has_load and "kafka" in self.compare and not is_chosen
+        return self.has_load and "kafka" in self.compare and not self.chooses_syncs
 
     def allow(self, settings: Mapping[str, str]) -> None:
         """Let brokers that are started here have these settings, unless the user chose others."""
@@ -289,8 +335,8 @@ def check_shared(options: Shared) -> None:
             "here do not use authentication"
         )
     if options.bootstrap is not None:
-        for name, option in (("brokers", "--brokers"), ("settings", "--set")):
-            of_kafka = name == "brokers" and "kafka" in options.compare
+        for name, option in (("broker_counts", "--brokers"), ("settings", "--set")):
+            of_kafka = name == "broker_counts" and "kafka" in options.compare
             if given(name) and not of_kafka:
                 raise click.UsageError(
                     f"{option} is for brokers that are started here, but {bootstrap_source()} "
@@ -304,6 +350,42 @@ def check_shared(options: Shared) -> None:
             raise click.UsageError(
                 f"--costs needs brokers that are started here: {how_to_start_own()}"
             )
+
+
+def check_comparisons(options: Shared) -> None:
+    """Raises click.UsageError: --compare, --max-regression or a list of --brokers cannot work."""
+    names = ["pegel" if options.bootstrap is None else "target"]
+    names += [text for text in options.compare if text in _KEYWORDS]
+    for text in options.compared_clusters:
+        name, equals, bootstrap = text.partition("=")
+        try:
+            if not equals or not name:
+                raise ValueError(f"{text!r} is not kafka, no-sync, NAME=HOST:PORT or a file")
+            parse_bootstrap(bootstrap)
+        except ValueError as error:
+            raise click.BadParameter(str(error), param_hint="--compare") from None
+        names.append(name)
+    if len(set(names)) < len(names):
+        raise click.UsageError(f"each target needs a name of its own, not {', '.join(names)}")
+    if "no-sync" in options.compare and options.chooses_syncs:
+        raise click.UsageError(
+            "--compare no-sync compares the default syncs with none: leave out --sync, --no-sync, "
+            "and the settings write.caching and flush.*"
+        )
+    if options.broker_counts[1:] and not options.compares_brokers:
+        raise click.UsageError("this command takes one number for --brokers, not a list")
+    if options.broker_counts[1:] and (options.bootstrap or options.compared_clusters):
+        raise click.UsageError("a list of --brokers cannot be compared with an existing cluster")
+    saved = options.saved
+    if options.max_regression is None:
+        return
+    if saved is None:
+        raise click.UsageError("--max-regression needs --compare FILE, a run that --json has saved")
+    if options.rounds == 1 or all(row.round == 1 for row in saved.rows):
+        raise click.UsageError(
+            "a single round gets no verdict, so --max-regression needs more in both runs: give "
+            "--rounds 5, also when you save a run"
+        )
 
 
 def check_delay(options: Shared) -> None:

@@ -22,6 +22,19 @@ class Seconds(Number):
         return super().convert(value, param, ctx)
 
 
+class Share(Number):
+    """``10%``, as 0.1. The sign is required, because a bare 0.1 could mean either."""
+
+    name = "percentage"
+
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> float:
+        if not (text := str(value).strip()).endswith("%"):
+            self.fail(f"{value!r} is not a percentage such as 10%", param, ctx)
+        return super().convert(text.removesuffix("%").strip(), param, ctx) / 100
+
+
 class Bytes(WholeNumber):
     """``16384``, ``16KiB`` or ``1MB``."""
 

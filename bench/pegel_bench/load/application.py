@@ -25,6 +25,7 @@ from pegel.errors import CommitFailedError, PegelError
 from pegel.runtime.scheduling.timeouts import end_tasks, time_limit
 from pegel_bench.load import budget
 from pegel_bench.load.access import access
+from pegel_bench.load.backlog import CatchUp
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.control import Control
 from pegel_bench.load.deliveries import GroupReading, missing
@@ -72,6 +73,10 @@ class _Application:
         self._is_timed = not (spec.rate or spec.records)
         if self._is_timed:  # the clock will decide both
             self._warm_count = self._count = sys.maxsize
+        self._catch_up = CatchUp(spec) if spec.backlog_bytes else None
+        self._catch_up_from = self._count  # the number of a record
+        if self._catch_up is not None:  # it will end the load
+            self._count = sys.maxsize
         # In a closed loop, the most records that may be unanswered; 0 means no limit.
         requests = spec.in_flight * spec.connections * spec.producers * spec.partitions
         self._window = 0 if spec.rate else requests * spec.batch_records
@@ -81,7 +86,12 @@ class _Application:
         self._written = bytearray()
         self._unanswered: set[int] = set()
         self._ends: Counter[int] = Counter()  # by partition, if every written record is stored
-        self._groups = [GroupReading(0) for _ in range(spec.groups or 1)]
+        if self._catch_up is not None:
+            with contextlib.closing(BlockingClient(spec.bootstrap)) as client:
+                client.leaders(spec.topic, spec.partitions)
+                self._ends.update(client.end_offsets(spec.topic, range(spec.partitions)))
+        self._starts = {(spec.topic, partition): end for partition, end in self._ends.items()}
+        self._groups = [GroupReading(0, self._ends) for _ in range(spec.groups or 1)]
         self._readers: list[asyncio.Task[None]] = []
         self._cpu = self._broker_cpu = self._last_answer = self._last_read = 0.0
 
@@ -89,6 +99,11 @@ class _Application:
         spec = self._spec
         async with contextlib.AsyncExitStack() as stack:
             self._producers += [await self._producer(stack) for _ in range(spec.producers)]
+            if self._catch_up is not None:
+                await self._catch_up.prepare(stack)
+                for name in spec.group_names:
+                    admin = (await self._client(stack)).admin
+                    await admin.alter_group_offsets(name, self._starts)
             members = [
                 [await self._member(stack, group) for _ in range(spec.members)]
                 for group in range(len(self._groups))
@@ -105,6 +120,8 @@ class _Application:
             self._finish()
         if not self._result.interrupted:
             self._check()
+            if self._catch_up is not None:
+                self._catch_up.add_figures(self._result)
         return self._result
 
     async def _until(self, condition: Callable[[], bool], seconds: float) -> bool:
@@ -156,6 +173,8 @@ class _Application:
                 now = resumed = time.perf_counter()
                 self._tick(now)
             if self._control.stopped:
+                return
+            if self._catch_up and number >= self._catch_up_from and self._catch_up.is_over():
                 return
             value = next(self._values)
             room -= len(value) + overhead
@@ -214,6 +233,8 @@ class _Application:
             if self._spec.acks:
                 self._result.acknowledged += 1
                 self._acknowledged.add(self._last_answer - self._due[number])
+                if self._catch_up is not None:
+                    self._catch_up.add("", self._due[number], self._last_answer)
 
     def _give_up(self, number: int, reason: str) -> None:
         self._unanswered.remove(number)
@@ -231,6 +252,9 @@ class _Application:
         name = spec.group_names[group] if spec.groups else None
         consumer = create(group=name, commit="manual") if name else create()
         await stack.enter_async_context(consumer)
+        for partition, offset in () if name else self._starts.items():
+            await consumer.position(partition)  # The consumer has to know its partitions first.
+            consumer.seek(partition, offset)
         self._readers.append(asyncio.create_task(self._read(consumer, self._groups[group])))
         if spec.groups:
             self._readers.append(asyncio.create_task(self._commit(consumer)))
@@ -256,6 +280,8 @@ class _Application:
                 number = int.from_bytes(headers[0][1] or b"")
                 if group.take(batch.partition, offset, number) and number >= self._warm_count:
                     self._consumed.add(now - self._due[number])
+                    if self._catch_up is not None:
+                        self._catch_up.add("consumed_", self._due[number], now)
 
     def _is_drained(self) -> bool:
         return not self._unanswered and all(

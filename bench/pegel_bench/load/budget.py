@@ -44,8 +44,10 @@ def fitted(spec: _Write, budget: int, processes: int = 1) -> _Write:
             f"{size_text(budget)}: write fewer or smaller records, free disk space on the "
             "brokers, or raise --budget"
         )
-    if isinstance(spec, EndToEndLoad) and (spec.payload_file or not spec.rate):
-        # Neither the lengths of the lines that are drawn nor an unlimited rate are known yet.
+    if isinstance(spec, EndToEndLoad) and (
+        spec.payload_file or spec.backlog_bytes or not spec.rate
+    ):
+        # The lines that are drawn, the time to catch up and an unlimited rate are not known yet.
         spec = replace(spec, allowed_bytes=budget)
     if isinstance(spec, ProduceLoad | LibraryLoad) and spec.records:
         return spec

@@ -14,6 +14,7 @@ from pegel.protocol.codec import decode_response
 from pegel.protocol.messages.fetch import FetchResponse
 from pegel.protocol.record_batch.batch import iter_batches
 from pegel.text.parsing.addresses import write_address
+from pegel.types import ConsumerBatch
 from pegel_bench.load.access import access, of_librdkafka
 from pegel_bench.load.blocking_client import Address, BlockingClient, records_of
 from pegel_bench.load.control import Control
@@ -47,7 +48,9 @@ def _consume(spec: ConsumeLoad, control: Control, client: BlockingClient) -> Loa
     meter = Meter(spec, control, ends)
     control.wait_for_go()
     cpu = time.process_time()
-    if spec.driver == "pegel":
+    if spec.group:
+        asyncio.run(_catch_up(spec, meter))
+    elif spec.driver == "pegel":
         asyncio.run(_consume_pegel(spec, meter))
     elif spec.driver == "librdkafka":
         _consume_librdkafka(spec, meter)
@@ -215,12 +218,36 @@ async def _consume_pegel(spec: ConsumeLoad, meter: Meter) -> None:
             if batch is None:
                 continue
             meter.latencies.add(time.perf_counter() - asked)
-            size = sum(map(len, filter(None, batch.values)))
-            offsets = batch.offsets
-            meter.take(batch.partition, offsets[0], offsets[-1] + 1, len(offsets), size)
+            _take_batch(batch, meter)
             if meter.at_end(batch.partition):
                 meter.restart(batch.partition)
                 consumer.seek((spec.topic, batch.partition), 0)
+
+
+def _take_batch(batch: ConsumerBatch[bytes | None, bytes | None], meter: Meter) -> None:
+    offsets, size = batch.offsets, sum(map(len, filter(None, batch.values)))
+    meter.take(batch.partition, offsets[0], offsets[-1] + 1, len(offsets), size)
+
+
+async def _catch_up(spec: ConsumeLoad, meter: Meter) -> None:
+    """Read until the lag has been 0 in each partition.
+
+    The clock starts once the group has its partitions, because a broker may delay a new group.
+    """
+    async with (
+        pegel.AsyncClient(spec.bootstrap, **access()) as client,
+        client.consumer(spec.topic, group=spec.group, offset_reset="earliest") as consumer,
+    ):
+        behind = {tp.partition for tp, end in (await consumer.end_offsets()).items() if end}
+        read_at = time.perf_counter()
+        while not meter.over() and behind:
+            if batch := await consumer.next_batch(timeout=_WAIT):
+                _take_batch(batch, meter)
+                read_at = time.perf_counter()
+                if consumer.lag((spec.topic, batch.partition)) == 0:
+                    behind.discard(batch.partition)
+            elif time.perf_counter() - read_at > spec.drain:
+                raise PegelError(f"the new group has got no records for {spec.drain:g} s")
 
 
 def _consume_librdkafka(spec: ConsumeLoad, meter: Meter) -> None:

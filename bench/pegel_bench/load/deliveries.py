@@ -10,16 +10,18 @@ from dataclasses import dataclass
 class GroupReading:
     """What the members of one group have read, of records with numbers below ``count``.
 
+    ``starts`` has the offset at which the group begins in each partition; by default 0.
+
     Attributes:
         seen: 1 for each number that was read.
         doubled: records that were found at a second offset.
         skipped: offsets that the log no longer had when the group got there.
     """
 
-    def __init__(self, count: int) -> None:
+    def __init__(self, count: int, starts: Mapping[int, int] | None = None) -> None:
         self.seen = bytearray(count)
         self.doubled = self.skipped = 0
-        self._positions: Counter[int] = Counter()
+        self._positions: Counter[int] = Counter(starts)
 
     def take(self, partition: int, offset: int, number: int) -> bool:
         """Note a record, and return whether the group reads it for the first time."""

@@ -2,39 +2,38 @@
 
 from __future__ import annotations
 
+import asyncio
+import re
 from pathlib import Path
 
 from pegel.errors import PegelError
-from pegel.text.untrusted_text import Utf8Stream
-from pegel_tools.line_files import compression_of
 
-# The first line of indented JSON, and the filter with which jq prints one value in each line.
-_JSON_OPENINGS = {b"{": ".", b"[": ".[]", b"[{": ".[]"}
+# The bench lacks the options that this advice names.
+_ADVICE_OF_PRODUCE = re.compile(r"; (--one-record|give its encoding).*|, or give the encoding.*")
 
 
 def payloads_in(path: str) -> list[bytes]:
-    """Return the lines that are not blank. Text with a byte order mark is converted to UTF-8.
+    """Return the values that ``pegel produce`` would write without options, except blank ones.
 
     Raises:
-        OSError: the file cannot be read.
-        PegelError: the file does not have one value in each line.
+        PegelError: the file cannot be read, or does not have one value in each line.
     """
+    from pegel_tools.cli.records.input_formats import InputFormats
+    from pegel_tools.cli.records.input_lines import InputLines
+
+    async def read() -> list[bytes]:
+        reading, _ = InputFormats().of(path, 1, lambda note: None)
+        lines, values = InputLines(path, reading), []
+        while chunk := await lines.next():
+            values += [line for line in chunk if line.strip()]
+        return values
+
     if not Path(path).is_file():
         raise PegelError(f"{path} must be a regular file, because each measurement reads it again")
-    data = Path(path).read_bytes()
-    if kind := compression_of(data):
-        raise PegelError(f"{path} is compressed with {kind}: give a plain file of lines")
-    text = Utf8Stream()
     try:
-        data = text.feed(data) + text.feed(b"")
-    except UnicodeError as error:
-        raise PegelError(f"{path} cannot be read as text ({error}): save it as UTF-8") from None
-    lines = [line for line in data.splitlines() if line.strip()]
-    if not lines:
+        values = asyncio.run(read())
+    except PegelError as error:
+        raise PegelError(f"{path}: {_ADVICE_OF_PRODUCE.sub('', str(error))}") from None
+    if not values:
         raise PegelError(f"{path} is empty: it needs one value in each line")
-    if selection := _JSON_OPENINGS.get(lines[0].strip()):
-        raise PegelError(
-            f"{path} has JSON that spans several lines, but each line becomes a record: "
-            f"convert the file with `jq -c '{selection}'`"
-        )
-    return lines
+    return values

@@ -170,6 +170,8 @@ class EndToEndLoad(ProduceLoad):
         groups, members: consumer groups, and the members of each; 0: a consumer without a group.
         allowed_bytes: the most that the log may have to store; 0 means no limit.
         is_compacted: whether the topic may drop records whose key is written again.
+        backlog_bytes: the history that the topic has already. After ``seconds``, a new group reads
+            it, and the load goes on until that group has caught up.
     """
 
     reader_each: bool = False
@@ -177,6 +179,7 @@ class EndToEndLoad(ProduceLoad):
     members: int = 1
     allowed_bytes: int = 0
     is_compacted: bool = False
+    backlog_bytes: int = 0
 
     @property
     def group_names(self) -> list[str]:
@@ -243,11 +246,13 @@ class ConsumeLoad(Load):
 
     Attributes:
         committed: whether the driver "raw" reads with read_committed.
+        group: read only once, as this new group and with Pegel's client, until it has caught up.
         client_settings: for librdkafka, by its own names; they override those of the load.
     """
 
     fetch_bytes: int = FETCH_BYTES
     committed: bool = False
+    group: str = ""
     client_settings: dict[str, str] = field(default_factory=dict)
 
 

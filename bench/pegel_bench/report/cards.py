@@ -11,7 +11,7 @@ from pegel_bench.report.charts import bar
 from pegel_bench.report.modes import RISKS
 from pegel_bench.report.table import checked
 from pegel_bench.results.cases import case_words
-from pegel_bench.results.result import HIGHEST_RATE, Report, Row, figure_summary
+from pegel_bench.results.result import BACKLOG, HIGHEST_RATE, Report, Row, figure_summary
 
 _CHECKED = {
     "all there": ("good", "all records found"),
@@ -44,6 +44,16 @@ _FACTS = (
     _Fact("latency", "Median until consumed", f.CONSUMED_P50, (f.CONSUMED_P99, _AT)),
     _Fact("end-to-end", "Median latency", f.P50, (f.P99, _AT)),
     _Fact("end-to-end", "Median until consumed", f.CONSUMED_P50, (f.CONSUMED_P99, f.RECORDS)),
+    _Fact(BACKLOG, "Time to catch up", f.CATCH_UP, (f.CATCH_UP_RATE,)),
+    *(
+        _Fact(
+            BACKLOG,
+            f"Median until consumed, {phase} that time",
+            f.in_phase(phase, f.CONSUMED_P50),
+            (f.in_phase(phase, f.CONSUMED_P99)._replace(title="p99"),),
+        )
+        for phase in ("before", "during")
+    ),
     _Fact("failover", "Pause when the leader fails", f.GAP),
     _Fact("failover", "Records lost", f.LOST),
 )

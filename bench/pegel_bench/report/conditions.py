@@ -70,6 +70,8 @@ def _span(rows: Sequence[Row], figure: str, shown: Callable[[float], str]) -> st
 def _cluster(report: Report) -> Iterator[str]:
     setup = report.setup
     factors = _swept(report, "replicas")
+    if any("brokers" in row.case for row in report.rows):
+        factors = sorted({row.replication for row in report.rows})
     if "replication" in setup:
         yield f"replication factor {listed(factors or setup['replication'])}"
     if min_insync := setup.get("min.insync.replicas"):
@@ -115,6 +117,17 @@ def _settings(report: Report) -> Iterator[str]:
 
 def settings_text(settings: Mapping[str, str] | None) -> str:
     return ", ".join(f"{key}={value}" for key, value in (settings or {}).items())
+
+
+def setting_text(value: object) -> str:
+    """Return a value of the set-up as text, which is empty if the value was not set."""
+    if value is None or isinstance(value, bool):
+        return "yes" if value else ""
+    if isinstance(value, dict):
+        return ", ".join(f"{key}={each}" for key, each in value.items())
+    if isinstance(value, list | tuple):
+        return ", ".join(map(setting_text, value))
+    return f"{value:.6g}" if isinstance(value, float) else str(value)
 
 
 def _outages(report: Report) -> Iterator[str]:

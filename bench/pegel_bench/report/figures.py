@@ -6,7 +6,7 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from pegel_bench.results.result import HIGHEST_RATE, RATE_STEPS, Row, figure_summary
+from pegel_bench.results.result import BACKLOG, HIGHEST_RATE, RATE_STEPS, Row, figure_summary
 
 
 class Figure(NamedTuple):
@@ -80,6 +80,8 @@ _CONSUMED = CONSUMED_P50, CONSUMED_P99, _, _ = tuple(
 _ACKNOWLEDGED = (P50._replace(title="ack p50"), P99._replace(title="ack p99"))
 # The one that the limit of --find-rate applies to.
 LIMITED_P99 = Figure("limited_p99_ms", "p99", "ms")
+CATCH_UP = Figure("catch_up_s", "time to catch up", "s")
+CATCH_UP_RATE = Figure("catch_up_mb_per_s", "read at", "MB/s", less_is_better=False)
 GAP = Figure("gap_ms", "longest gap", "ms")
 LOST = _count("lost", "lost")
 _PROXIES = Figure("proxy_cpu_percent", "proxy CPU", "%")
@@ -87,6 +89,12 @@ _JOINED = Figure("joined_s", "joined", "s")
 _MEMORY = Figure("resident_mb", "memory each", "MB")
 _IDLE = Figure("idle_cpu_percent", "idle CPU each", "%")
 _CPU = Figure("cpu_percent", "all brokers' CPU", "%")
+
+
+def in_phase(phase: str, figure: Figure) -> Figure:
+    """A latency "before" or "during" the time in which a group catches up with a backlog."""
+    return figure._replace(name=f"{phase}_{figure.name}", title=f"{figure.title} {phase}")
+
 
 COLUMNS: dict[str, tuple[Figure, ...]] = {
     "throughput": (
@@ -116,6 +124,16 @@ COLUMNS: dict[str, tuple[Figure, ...]] = {
     ),
     "consume": (MEGABYTES, RECORDS),
     "end-to-end": (*_CONSUMED, *_ACKNOWLEDGED, RECORDS, _PROXIES),
+    BACKLOG: (
+        CATCH_UP,
+        CATCH_UP_RATE,
+        *(
+            in_phase(phase, figure)
+            for figure in (*_ACKNOWLEDGED, CONSUMED_P50, CONSUMED_P99)
+            for phase in ("before", "during")
+        ),
+        _PROXIES,
+    ),
     "failover": (
         GAP,
         _count("acknowledged", "acknowledged", less_is_better=False),
@@ -196,6 +214,7 @@ HEADLINE: dict[str, tuple[str, ...]] = {
     RATE_STEPS: (),
     "consume": ("mb_per_s",),
     "end-to-end": ("consumed_p50_ms", "consumed_p99_ms"),
+    BACKLOG: ("catch_up_s", "during_consumed_p50_ms", "during_consumed_p99_ms"),
     "failover": ("gap_ms",),
     "footprint": ("ready_s", "resident_mb", "idle_cpu_percent", "after_mb"),
     "pressure": ("p50_ms", "p99_ms", "max_ms", "change_p50_ms", "change_max_ms"),

@@ -7,6 +7,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TextIO
 
+from pegel_bench.report import changes
 from pegel_bench.report.conditions import settings_text
 from pegel_bench.report.figures import Figure
 from pegel_bench.report.table import ratio_rows
@@ -65,6 +66,22 @@ def document(report: Report) -> dict[str, object]:
             }
             for v in judge(report)
         ],
+        "saved": None if report.saved is None else _comparison(report),
+    }
+
+
+def _comparison(report: Report) -> dict[str, object]:
+    return {
+        "changes": [
+            {
+                "workload": one.row.workload,
+                "case": one.row.case,
+                "figure": one.figure.name,
+                **{n: getattr(one, n) for n in ("saved", "now", "change", "spread", "verdict")},
+            }
+            for one in changes.changes(report)
+        ],
+        "differences": changes.differences(report),
     }
 
 

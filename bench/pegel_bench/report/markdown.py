@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from pegel_bench.report import costs, goals
+from pegel_bench.report import changes, costs, goals
 from pegel_bench.report.conditions import conditions
 from pegel_bench.report.table import ratio_rows, summary_rows
 from pegel_bench.results.result import Report
@@ -47,6 +47,10 @@ def markdown(report: Report) -> str:
     if ratios:
         heads = ("workload", "case", "figure", "targets", "median", "range", "rounds", "")
         parts += ["### ratios, round by round", _table(heads, ratios)]
+    if report.saved is not None:
+        compared = _table(changes.HEADINGS, changes.lines(changes.changes(report)))
+        parts += ["### compared with the saved run", compared, changes.summary(report)]
+        parts += [f"- {text}" for text in changes.differences(report)]
     parts += [f"- {note}" for note in report.notes]
     parts += [f"- **FAILED**: {failure}" for failure in report.failures]
     if report.error:

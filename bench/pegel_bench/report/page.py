@@ -11,10 +11,10 @@ from html import escape
 from importlib.resources import files
 from pathlib import Path
 
-from pegel_bench.report import costs, goals
+from pegel_bench.report import changes, costs, goals
 from pegel_bench.report.cards import cards, has_more_cases
 from pegel_bench.report.charts import charts
-from pegel_bench.report.conditions import conditions
+from pegel_bench.report.conditions import conditions, setting_text
 from pegel_bench.report.figures import COLUMNS, LIMITED_P99
 from pegel_bench.report.modes import limited_latency
 from pegel_bench.report.table import ratio_rows, summary_rows
@@ -22,7 +22,8 @@ from pegel_bench.results.result import HIGHEST_RATE, RATE_STEPS, Report
 from pegel_bench.results.verdict import judge
 
 _TITLES = {RATE_STEPS: "Latency against load", HIGHEST_RATE: "Highest rate"}
-_VERDICTS = {"LOST": "bad", "FAILED": "bad", "missed": "bad", "better": "good", "holds": "good"}
+_VERDICTS = dict.fromkeys(("LOST", "FAILED", "missed", changes.REGRESSION), "bad")
+_VERDICTS |= dict.fromkeys(("better", "holds"), "good")
 _FAILURES_FIRST = 3
 
 
@@ -34,7 +35,8 @@ def write(report: Report, path: str) -> None:
 
 def page(report: Report) -> str:
     """The whole document."""
-    answer = cards(report)
+    with_saved = changes.beside_saved(report)
+    answer = cards(with_saved)
     workloads = ", ".join(dict.fromkeys(row.workload for row in report.rows))
     title = "What each ack mode costs" if answer else f"Benchmark: {workloads or 'no results'}"
     failures = [f"{report.name_of(row)}: {text}" for row in report.rows for text in row.failures]
@@ -43,7 +45,8 @@ def page(report: Report) -> str:
         _paragraph(_subtitle(report), "dim"),
         *_verdict(report, failures),
         answer,
-        *_results(report),
+        *_changes(report),
+        *_results(with_saved),
         *_comparisons(report),
         _list("Failures", failures[_FAILURES_FIRST:]),
         _list("Notes", report.notes, "notes"),
@@ -110,6 +113,19 @@ def _verdict(report: Report, failures: Sequence[str]) -> Iterator[str]:
     if report.notes:
         parts.append('Read the <a href="#notes">notes</a> on these figures.')
     yield f"<p>{' '.join(parts)}</p>"
+    if report.saved is not None:
+        yield _paragraph(changes.summary(report), "bad" if changes.misses(report) else "")
+
+
+def _changes(report: Report) -> Iterator[str]:
+    if report.saved is None:
+        return
+    yield "<h2>Compared with the saved run</h2>"
+    if lines := changes.lines(changes.changes(report)):
+        yield f'<div class="changes">{_table(changes.HEADINGS, lines, 2)}</div>'
+    differing = "".join(f"<li>{escape(text)}</li>" for text in changes.differences(report))
+    same = "<p>The machine, the build and the settings are the same.</p>"
+    yield f"<p>What else differs:</p><ul>{differing}</ul>" if differing else same
 
 
 def _results(report: Report) -> Iterator[str]:
@@ -164,17 +180,6 @@ def _setup(report: Report) -> str:
     lines = "".join(
         f"<dt>{escape(key.replace('_', ' '))}</dt><dd>{escape(text)}</dd>"
         for key, value in entries.items()
-        if (text := _setting(value))
+        if (text := setting_text(value))
     )
     return f"<h2>Set-up</h2><pre>{escape(report.command)}</pre><dl>{lines}</dl>"
-
-
-def _setting(value: object) -> str:
-    """Return a value of the set-up as text, which is empty if the value was not set."""
-    if value is None or isinstance(value, bool):
-        return "yes" if value else ""
-    if isinstance(value, dict):
-        return ", ".join(f"{key}={each}" for key, each in value.items())
-    if isinstance(value, list | tuple):
-        return ", ".join(map(_setting, value))
-    return f"{value:.6g}" if isinstance(value, float) else str(value)

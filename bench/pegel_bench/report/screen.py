@@ -73,6 +73,8 @@ class Screen:
         elif row.workload == "queue" and "records_per_s" in f:
             parts.append(f"{f['records_per_s']:,.0f} jobs/s")
             parts.append(f"p50 {f['p50_ms']:.2f} ms, p99 {f['p99_ms']:.2f} ms")
+        elif "catch_up_s" in f:
+            parts.append(f"caught up after {f['catch_up_s']:.2f} s")
         elif "gap_ms" in f:
             parts.append(f"longest gap {f['gap_ms']:,.0f} ms")
         elif "cpu_percent" in f:

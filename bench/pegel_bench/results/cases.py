@@ -8,6 +8,7 @@ from collections.abc import Mapping
 _WORDS = {
     "acks": "acks={}",
     "record bytes": "{:,} B",
+    "linger ms": "linger {} ms",
     "mode": "{}",
     "rate": "{}",
     "row": "{}",
@@ -25,6 +26,6 @@ def case_words(case: Mapping[str, object], *without: str) -> str:
 
 
 def _words(key: str, value: object) -> str:
-    if key == "partitions":
-        return f"{value} partition{'' if str(value) == '1' else 's'}"
+    if key in {"partitions", "brokers"}:
+        return f"{value} {key.removesuffix('s') if str(value) == '1' else key}"
     return _WORDS[key].format(value) if key in _WORDS else f"{key} {value}"

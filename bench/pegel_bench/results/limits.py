@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from pegel_bench.results.goals import Against, Goal
-from pegel_bench.results.result import HIGHEST_RATE, RATE_STEPS, Report, Row
+from pegel_bench.results.result import BACKLOG, HIGHEST_RATE, RATE_STEPS, Report, Row
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,4 +49,6 @@ class Limits:
 def _p99(row: Row) -> str:
     if row.workload == HIGHEST_RATE:
         return "limited_p99_ms"
+    if row.workload == BACKLOG:
+        return "during_consumed_p99_ms"
     return "consumed_p99_ms" if row.workload == "end-to-end" or row.mode == "0" else "p99_ms"

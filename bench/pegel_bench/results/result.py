@@ -17,6 +17,7 @@ from pegel_bench.results.notes import merged
 
 # The workloads of --find-rate: its result for each mode, and the steps that led there.
 HIGHEST_RATE, RATE_STEPS = "highest-rate", "rate-steps"
+BACKLOG = "backlog"  # the workload of `end-to-end --backlog`
 
 
 @dataclass(slots=True, kw_only=True)
@@ -116,7 +117,8 @@ class Row:
 class Report:
     """Everything that a command measured; ``goals`` apply to the first target.
 
-    ``error`` says why the run ended before it had all its rows, if it did.
+    ``error`` says why the run ended before it had all its rows, if it did. ``saved`` is an earlier
+    run, and ``max_regression`` the share by which this one may be worse.
     """
 
     command: str
@@ -126,6 +128,8 @@ class Report:
     rows: list[Row] = field(default_factory=list)
     goals: list[Goal] = field(default_factory=list)
     error: str = ""
+    saved: Report | None = None
+    max_regression: float | None = None
 
     @property
     def ok(self) -> bool:

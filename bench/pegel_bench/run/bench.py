@@ -84,6 +84,8 @@ class Bench:
     costs: bool = False
     # Precedes the case of every row: distinguishes the sections of one run.
     context: dict[str, Any] = field(default_factory=dict)
+    # Follows the case of every row: distinguishes the clusters of one run.
+    cluster_case: dict[str, Any] = field(default_factory=dict)
     # The most that the user lets one load write.
     budget_bytes: int | None = None
     # Seconds of load before a target's first measurement. With 0, JVMs get no warm-up either.
@@ -166,7 +168,7 @@ class Bench:
         """Add a row to the report. That of a warm-up is discarded, unless it shows a failure."""
         if row.round == WARM_UP and row.ok:
             return
-        row.case = {**self.context, **row.case}
+        row.case = {**self.context, **row.case, **self.cluster_case}
         row.replication, row.min_insync = self.replication, self.min_insync
         self.report.rows.append(row)
         # A quota limits the other loads too, although one with acks=0 is never told.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from importlib.util import find_spec
 from itertools import permutations
 from string import ascii_letters
@@ -186,7 +186,7 @@ def how_to_start_own() -> str:
     return " and ".join(steps)
 
 
-def check_files() -> None:
+def check_files(compared: Sequence[str] = ()) -> None:
     """Raises click.UsageError: results would overwrite an input, or other results."""
     context = click.get_current_context()
     files = [
@@ -194,6 +194,7 @@ def check_files() -> None:
         for option in context.command.params
         if isinstance(option.type, click.Path) and (path := context.params.get(option.name or ""))
     ]
+    files += [(click.Option(["--compare"]), os.path.realpath(path)) for path in compared]
     for (output, written), (other, path) in permutations(files, 2):
         if isinstance(output.type, OutputFile) and written == path:
             raise click.UsageError(

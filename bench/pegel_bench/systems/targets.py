@@ -25,7 +25,7 @@ from pegel_bench.probes.interpreter import is_optimized
 from pegel_bench.shared.errors import WrongOptionError
 from pegel_bench.systems.delay import delayed_cluster, delayed_network
 from pegel_bench.systems.kafka import VERSION as KAFKA_VERSION
-from pegel_bench.systems.kafka import KafkaCluster
+from pegel_bench.systems.kafka import KafkaCluster, missing_tools
 
 Say = Callable[[str], None]
 C = TypeVar("C", LocalCluster, KafkaCluster)
@@ -152,12 +152,16 @@ def targets(plan: Plan, say: Say) -> Iterator[list[Target]]:
 
     Raises:
         ClusterError: a cluster does not start.
-        WrongOptionError: ``--compare`` or ``--set`` is invalid.
+        WrongOptionError: ``--set`` is invalid, or there are no syncs to leave out.
     """
+    if "kafka" in plan.compare and (missing := missing_tools()):
+        raise WrongOptionError(f"Apache Kafka needs {' and '.join(missing)}: install that first")
     with contextlib.ExitStack() as stack:
         found = [_first(plan, stack, say)]
-        found += [_compared(text, plan, stack, say) for text in plan.compare]
-        if plan.like_for_like and found[0].is_pegel:
+        found += [_compared(text, plan, stack, say) for text in plan.compare if text != "no-sync"]
+        if "no-sync" in plan.compare and not found[0].is_pegel:
+            raise WrongOptionError(f"--compare no-sync needs Pegel, not {found[0].version}")
+        if "no-sync" in plan.compare or (plan.like_for_like and found[0].is_pegel):
             found.append(_first(replace(plan, no_sync=True), stack, say))
             found[-1].name += TWIN_SUFFIX
         names = [t.name for t in found]
@@ -267,13 +271,7 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
             another=make,
             delay_ms=plan.delay_ms,
         )
-    name, equals, bootstrap = text.partition("=")
-    if not equals or not name:
-        raise WrongOptionError(f"--compare must be kafka or NAME=HOST:PORT, not {text!r}")
-    try:
-        parse_bootstrap(bootstrap)
-    except ValueError as error:
-        raise WrongOptionError(f"--compare: {error}") from None
+    name, _, bootstrap = text.partition("=")
     return _given(name, bootstrap, plan)
 
 

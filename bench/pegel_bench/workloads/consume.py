@@ -56,7 +56,7 @@ def fill(bench: Bench, target: Target, spec: WriteLoad, topic: str, megabytes: f
         topic=topic,
         acks=-1,
         warm_up=0.0,
-        seconds=120.0,
+        seconds=max(120.0, megabytes),
         max_bytes=int(megabytes * 1e6),
         rate=0.0,
     )

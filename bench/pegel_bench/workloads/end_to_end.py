@@ -6,9 +6,15 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import product
 
-from pegel_bench.load.spec import EndToEndLoad, ProduceLoad
+from pegel_bench.load.spec import EndToEndLoad, ProduceLoad, records_in
+from pegel_bench.results.result import BACKLOG
 from pegel_bench.run.bench import Bench
+from pegel_bench.systems.targets import Target
+from pegel_bench.workloads.consume import fill
 from pegel_bench.workloads.throughput import ACKS
+
+# The default of Kafka's producer.
+_HISTORY_BATCH_BYTES = 16_384
 
 
 def end_to_end(
@@ -25,4 +31,19 @@ def end_to_end(
         if len(drivers) > 1:
             case["client"] = driver
         load = replace(spec, acks=ACKS[mode], driver=driver, is_compacted=is_compacted)
-        bench.run(target, load, case, "end-to-end", number)
+        if load.backlog_bytes:
+            _with_backlog(bench, target, load, case, number)
+        else:
+            bench.run(target, load, case, "end-to-end", number)
+
+
+def _with_backlog(
+    bench: Bench, target: Target, spec: EndToEndLoad, case: dict[str, object], number: int
+) -> None:
+    records = records_in(spec.batch_bytes or _HISTORY_BATCH_BYTES, spec.record_bytes)
+    history = replace(spec, batch_records=records, in_flight=5, connections=1, keys=0)
+    with bench.topic(target, spec.partitions) as topic:
+        fill(bench, target, history, topic, spec.backlog_bytes / 1e6)
+        if not bench.interrupt.asked:
+            placed = replace(spec, bootstrap=target.bootstrap, topic=topic)
+            bench.add(bench.measure(target, placed, case, BACKLOG, number))

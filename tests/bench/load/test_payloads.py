@@ -17,15 +17,20 @@ def test_marks_and_blank_lines_are_not_sent(tmp_path, encoding):
 
 
 def test_other_bytes_are_sent_unchanged(tmp_path):
-    (tmp_path / "values").write_bytes(b" M\xfcller\0")
-    assert payloads_in(f"{tmp_path}/values") == [b" M\xfcller\0"]
+    (tmp_path / "values").write_bytes(b" M\xfcller")
+    assert payloads_in(f"{tmp_path}/values") == [b" M\xfcller"]
+
+
+def test_a_packed_table_has_a_value_for_each_row(tmp_path):
+    (tmp_path / "values.csv.gz").write_bytes(gzip.compress(b'1,"two\nlines"\n2,one\n'))
+    assert payloads_in(f"{tmp_path}/values.csv.gz") == [b'1,"two\nlines"', b"2,one"]
 
 
 @pytest.mark.parametrize(
     ("data", "advice"),
     [
-        pytest.param(gzip.compress(b"1"), "compressed with gzip", id="gzip"),
-        pytest.param(TEXT.encode("utf-16")[:-1], "save it as UTF-8", id="cut"),
+        pytest.param(gzip.compress(b"1"), "a name that ends in .gz$", id="gzip"),
+        pytest.param(TEXT.encode("utf-16")[:-1], "cannot be read as text", id="cut"),
         pytest.param(b'[\n  {"a": 1}\n]', "jq -c", id="indented"),
     ],
 )

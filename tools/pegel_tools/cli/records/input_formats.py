@@ -16,16 +16,16 @@ from pegel_tools.cli.records.input_lines import BYTES, STANDARD_INPUT, Reading
 class InputFormats:
     """The options of the command; ``adapt`` is from an add-on, and may register a schema."""
 
-    separator: bytes | None
-    headers: Headers
-    key: bytes | None
-    key_field: str | None
-    encoding: str | None
-    as_csv: bool
-    json_lines: bool
-    one_record: bool
-    tombstones: bool
-    adapt: Callable[[Split], Split] | None
+    separator: bytes | None = None
+    headers: Headers = ()
+    key: bytes | None = None
+    key_field: str | None = None
+    encoding: str | None = None
+    as_csv: bool = False
+    json_lines: bool = False
+    one_record: bool = False
+    tombstones: bool = False
+    adapt: Callable[[Split], Split] | None = None
     _splits: dict[tuple[bool, bool], Split] = field(default_factory=dict)
 
     def prepare(self, name: str) -> None:
