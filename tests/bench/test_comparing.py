@@ -17,6 +17,7 @@ from pegel_bench.results.limits import Limits
 from pegel_bench.results.notes import merged
 from pegel_bench.results.result import Row
 from pegel_bench.results.verdict import judge
+from pegel_bench.systems import targets
 from pegel_bench.workloads.latency import latency
 from tests.bench.reports import report
 from tests.bench.running import bench, finished, rows_of
@@ -41,6 +42,18 @@ SHORT = ("--seconds", "0.2", "--warm-up", "0", "--partitions", "1")
         ("latency --mode one --rate 100,200", "a list of rates needs --mode open"),
         ("--delay-ms 10 -b 127.0.0.1:1", "is for brokers that are started here"),
         ("--delay-ms 10 --brokers 1", "needs at least two"),
+        ("--brokers 1,3 --replication 3", "must not exceed the number of brokers, 1"),
+        ("--min-insync 4", "must not exceed the replication factor, 3"),
+        ("--topic-config segment.byte=1", "Topics have no setting segment.byte"),
+        ("--compare a=nowhere:x", "--compare"),
+        ("--compare pegel=127.0.0.1:1", "a name of its own"),
+        ("--compare no-sync --no-sync", "compares the default syncs with none"),
+        ("--brokers 1,3 --compare a=127.0.0.1:1", "cannot be compared with an existing cluster"),
+        ("consume --brokers 1,3", "takes one number for --brokers"),
+        ("end-to-end --backlog 2", "give a unit"),
+        ("end-to-end --backlog 1GB --rate -1", "at a fixed --rate"),
+        ("end-to-end --backlog 1GB --client raw", "--backlog needs --client pegel"),
+        ("end-to-end --backlog 1GB --budget 500", "does not fit into --budget"),
         ("latency --acks 0 --mode one", "--acks 0 needs --mode open"),
         ("throughput --payload json --record-bytes 10", "of at least 100"),
         (f"throughput --payload json --payload-file {__file__}", "either --payload or"),
@@ -48,7 +61,8 @@ SHORT = ("--seconds", "0.2", "--warm-up", "0", "--partitions", "1")
     ],
     ids=lambda text: text.replace(__file__, "FILE"),
 )
-def test_mistakes_are_explained_before_anything_starts(arguments, said):
+def test_mistakes_are_explained_before_anything_starts(arguments, said, monkeypatch):
+    monkeypatch.setattr(targets, "targets", lambda *_: pytest.fail("brokers were started"))
     result = CliRunner().invoke(command, arguments.split())
     assert result.exit_code == 2
     assert said in " ".join(result.output.split())
@@ -183,3 +197,43 @@ def test_the_rows_of_latency_are_ordered_by_client_then_mode_then_rate():
     assert [(load.driver, load.rate) for load in loads] == [
         (client, rate) for client in ("raw", "pegel") for rate in (5, 7, 0)
     ]
+
+
+@pytest.mark.process
+def test_one_table_has_each_number_of_brokers_with_and_without_syncs():
+    lists = "--brokers 2,1 --compare no-sync --rounds 1 --first-warm-up 0 --acks all --mode one"
+    rows = rows_of("latency", *SHORT, *lists.split())
+    assert [(row["case"]["brokers"], row["replication"], row["target"]) for row in rows] == [
+        (count, count, target) for count in (1, 2) for target in ("pegel", "pegel-no-sync")
+    ]
+
+
+@pytest.mark.process
+async def test_a_run_that_is_slower_than_the_saved_one_exits_with_code_3(tmp_path):
+    load = ("latency", *SHORT, "--acks", "1", "--mode", "one", "--rounds", "2", "--json")
+    async with FakeCluster() as cluster:
+        _, out, _ = await finished(await bench(*load, "-b", cluster.bootstrap))
+        saved = json.loads(out)
+        for row in saved["rows"]:
+            row["figures"] |= {"p50_ms": 1e-6, "p99_ms": 1e9}
+        (tmp_path / "old.json").write_text(json.dumps(saved))
+        options = ("--compare", f"{tmp_path}/old.json", "--max-regression", "10%")
+        code, out, err = await finished(await bench(*load, "-b", cluster.bootstrap, *options))
+    verdicts = {one["figure"]: one["verdict"] for one in json.loads(out)["saved"]["changes"]}
+    assert verdicts["p99_ms"] == "better"
+    # On a busy machine, the two new rounds may differ by more than their median.
+    assert code == {"regression": 3, "same": 0}[verdicts["p50_ms"]]
+    assert ("may be at most 10% worse" in err) == (code == 3)
+
+
+@pytest.mark.process
+@pytest.mark.parametrize("readers", ["--acks 0", "--acks all --groups 1"])
+def test_a_new_group_catches_up_while_the_load_goes_on(readers):
+    load = f"--brokers 1 --backlog 2MB --rate 100 --seconds 0.2 --warm-up 0 {readers}"
+    (row,) = rows_of("end-to-end", *load.split())
+    figures = row["figures"]
+    assert (row["workload"], row["verified"]) == ("backlog", True)
+    assert figures["catch_up_s"] * figures["catch_up_mb_per_s"] >= 2
+    assert figures["sent"] > 20
+    assert "before_consumed_p99_ms" in figures
+    assert ("before_p99_ms" in figures) == ("all" in readers)

@@ -88,6 +88,11 @@ def test_the_setup_keeps_its_released_types(planned, line, released):
     assert json.dumps({key: setup[key] for key in released}) == json.dumps(released)
 
 
+def test_each_linger_of_a_list_gets_its_own_load(planned):
+    found = planned("end-to-end --linger-ms 0,5ms,20")
+    assert [load.linger_ms for load in found.loads] == found.setup["linger_ms"] == [0, 5, 20]
+
+
 def test_only_latency_counts_its_rate_in_requests(planned):
     for preset, requests in {"latency": 100, "throughput": 10, "end-to-end": 10}.items():
         assert planned(f"{preset} --rate 100 --batch-records 10").loads[0].rate == requests

@@ -1,6 +1,7 @@
-"""``pegel monitor`` loads changed rules while it runs, and leaves out the alerts that are off."""
+"""``pegel monitor`` loads the user's own files, and leaves out the alerts that are off."""
 
 import json
+import textwrap
 from contextlib import closing
 
 import pytest
@@ -9,10 +10,12 @@ from click.testing import CliRunner
 
 from dev.support.prometheus import alert_rules, tool
 from pegel.runtime.networks.free_ports import Ports
-from pegel_deploy.monitor import built_in_rules, command, configuration, own_rules, programs
+from pegel_deploy.monitor import built_in_rules, command, configuration, own_files, programs
 from pegel_deploy.monitor.processes import MonitorError, Processes, fetch
-from pegel_deploy.monitor.reloading import Prometheus, RuleWatcher
+from pegel_deploy.monitor.reloading import Prometheus, Watcher
 from pegel_deploy.monitor.stack import Cluster, Stack
+
+JOB = "- job_name: shop\n  static_configs:\n    - targets: [localhost:1]\n"
 
 
 def alerts_in(text):
@@ -55,18 +58,60 @@ def test_an_unknown_alert_is_refused(typed, advice):
     assert advice in done.output
 
 
+def compose_with(tmp_path, monkeypatch, files, docker="engine"):
+    monkeypatch.chdir(tmp_path)
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
+    return CliRunner().invoke(command.monitor, f"--node localhost:1 --compose o --docker {docker}")
+
+
+@pytest.mark.parametrize(
+    ("docker", "host"), [("desktop", "host.docker.internal"), ("engine", "localhost")]
+)
+def test_compose_has_the_users_jobs_and_dashboards(tmp_path, monkeypatch, docker, host):
+    headed = "---\n# ours\nscrape_configs:\n" + textwrap.indent(JOB.replace("shop", "till"), "    ")
+    files = {"pegel-jobs/a.yml": JOB, "pegel-jobs/b.yml": headed.replace("\n", "\r\n")}
+    files["pegel-dashboards/shop.json"] = board = '{"title": "Shop"}'
+    done = compose_with(tmp_path, monkeypatch, files, docker)
+    assert done.exit_code == 0, done.output
+    jobs = yaml.safe_load((tmp_path / "o/prometheus/prometheus.yml").read_text())["scrape_configs"]
+    assert jobs[-2:] == [
+        {"job_name": name, "static_configs": [{"targets": [f"{host}:1"]}]}
+        for name in ("shop", "till")
+    ]
+    assert (tmp_path / "o/dashboards/pegel-dashboards/shop.json").read_text() == board
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "advice"),
+    [
+        ("pegel-jobs/a.yml", f"global: {{}}\nscrape_configs:\n{JOB}", "only a list of jobs"),
+        ("pegel-dashboards/a.json", "{", "is not JSON"),
+        ("pegel-dashboards/a.json", "[]", "has no title"),
+        ("pegel-dashboards/a.json", '{"title": "Ours", "uid": "pegel-cluster"}', "choose another"),
+    ],
+    ids=["whole configuration", "no JSON", "no dashboard", "doubled uid"],
+)
+def test_a_wrong_file_is_named(tmp_path, monkeypatch, name, text, advice):
+    done = compose_with(tmp_path, monkeypatch, {name: text})
+    assert done.exit_code == 1
+    assert name in done.output
+    assert advice in done.output
+
+
 def test_a_file_that_is_being_saved_is_not_loaded():
     loaded, reads = [], iter([{"a.yml": ""}, *[{"a.yml": "new"}] * 4])
-    watcher = RuleWatcher({"a.yml": "old"}, loaded.append, lambda: next(reads))
+    watcher = Watcher(own_files.RULES, {"a.yml": "old"}, loaded.append, lambda _: next(reads))
     assert [len(list(watcher.refresh())) for _ in range(3)] == [0, 1, 0]
     assert loaded == [{"a.yml": "new"}]
 
 
 def test_a_file_that_cannot_be_read_is_reported_once():
-    def read():
+    def read(_kind):
         raise MonitorError("a.yml cannot be read")
 
-    watcher = RuleWatcher({"a.yml": "old"}, pytest.fail, read)
+    watcher = Watcher(own_files.RULES, {"a.yml": "old"}, pytest.fail, read)
     (message,) = [*watcher.refresh(), *watcher.refresh()]
     assert message.endswith("the previous ones stay: a.yml cannot be read")
 
@@ -84,7 +129,7 @@ def test_prometheus_gets_changed_rules_and_keeps_them_after_a_mistake(
     monkeypatch.setattr(programs, "find", {"prometheus": program}.get)
     monkeypatch.chdir(tmp_path)
     (work := tmp_path / "work").mkdir()
-    processes, own = Processes(work, lambda: False), tmp_path / own_rules.FOLDER
+    processes, own = Processes(work, lambda: False), tmp_path / own_files.RULES
 
     def running():
         page = fetch(f"http://{stack.prometheus}/api/v1/rules?type=alert", 10**7)
@@ -97,7 +142,8 @@ def test_prometheus_gets_changed_rules_and_keeps_them_after_a_mistake(
             nodes = [f"127.0.0.1:{free.find(1)[0]}"]
             targets = configuration.Targets(nodes, benches=(), without_alerts=off)
             list(stack.start(Cluster(targets, None)))
-            watcher = RuleWatcher({}, Prometheus(processes, work, stack.prometheus).load)
+            prometheus = Prometheus(processes, work, stack.prometheus)
+            watcher = Watcher(own_files.RULES, {}, prometheus.load_rules)
             assert running() == {"PegelBrokerDown"}
 
             own.mkdir()
@@ -108,6 +154,19 @@ def test_prometheus_gets_changed_rules_and_keeps_them_after_a_mistake(
                 (message,) = [*watcher.refresh(), *watcher.refresh()]
                 assert "the previous ones stay: pegel-rules/a.yml: " in message
                 assert running() == {"PegelBrokerDown", "First"}
+
+            # Neither broken rules nor broken jobs keep the other kind from being loaded.
+            jobs = Watcher(own_files.JOBS, {}, prometheus.load_jobs)
+            (job := tmp_path / own_files.JOBS / "shop.yml").parent.mkdir()
+            job.write_text(JOB.replace("localhost:1", nodes[0]))
+            assert list(jobs.refresh()) == ["loaded your changed jobs: pegel-jobs/shop.yml"]
+            job.write_text(JOB.replace("static_configs", "statik"))
+            (message,) = jobs.refresh()
+            assert "the previous ones stay: yaml: " in message
+            assert "field statik not found" in message
+            assert b"job_name: shop" in fetch(
+                f"http://{stack.prometheus}/api/v1/status/config", 10**6
+            )
 
             (own / "a.yml").unlink()
             (own / "b.yaml").write_text(rule_file("Third"))

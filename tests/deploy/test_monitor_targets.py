@@ -4,7 +4,7 @@ import pytest
 import yaml
 
 from pegel_deploy.local_cluster.layout import BOTH, OBSERVER, Layout, NodeLayout
-from pegel_deploy.monitor import configuration, discovery, own_rules
+from pegel_deploy.monitor import configuration, discovery, own_files
 from pegel_deploy.monitor.processes import MonitorError
 
 
@@ -28,10 +28,11 @@ RULE = "groups: [{name: größe, rules: []}]\n"
 
 
 def test_own_rules_are_read_however_they_were_saved_and_loaded_beside_pegels(tmp_path):
+    (folder := tmp_path / own_files.RULES).mkdir()
     for name, encoding in ("a.yml", "utf-8-sig"), ("alerts.YAML", "utf-8"), (".a.yml", "cp1252"):
-        (tmp_path / name).write_text(RULE, encoding)
-    (tmp_path / "notes.txt").write_text("no rules")
-    rules = own_rules.read(tmp_path)
+        (folder / name).write_text(RULE, encoding)
+    (folder / "notes.txt").write_text("no rules")
+    rules = own_files.read(own_files.RULES, tmp_path)
     assert rules == {"a.yml": RULE, "alerts.YAML": RULE}
     files = configuration.compose_files(configuration.Targets([], rules=rules), desktop=True)
     assert files["prometheus/pegel-rules/a.yml"] == RULE
@@ -40,7 +41,8 @@ def test_own_rules_are_read_however_they_were_saved_and_loaded_beside_pegels(tmp
 
 
 def test_own_rules_in_another_encoding_are_refused_and_none_are_needed(tmp_path):
-    assert own_rules.read(tmp_path / "missing") == {}
-    (tmp_path / "a.yml").write_text(RULE, "cp1252")
+    assert own_files.read(own_files.RULES, tmp_path) == {}
+    (tmp_path / own_files.RULES).mkdir()
+    (tmp_path / own_files.RULES / "a.yml").write_text(RULE, "cp1252")
     with pytest.raises(MonitorError, match=r"a\.yml is not UTF-8"):
-        own_rules.read(tmp_path)
+        own_files.read(own_files.RULES, tmp_path)

@@ -8,7 +8,7 @@ import pytest
 
 from dev.support.certificates import NODE
 from dev.support.node import running_node
-from pegel_deploy.monitor.command import _check_running
+from pegel_deploy.monitor.command import _why_not_running
 from pegel_deploy.monitor.processes import MonitorError
 
 
@@ -16,4 +16,4 @@ async def test_the_error_names_tls():
     async with running_node(certificate=NODE) as node:
         host, port = node.node.addresses.http
         with pytest.raises(MonitorError, match="requires TLS"):
-            await asyncio.to_thread(_check_running, [f"{host}:{port}"])
+            await asyncio.to_thread(_why_not_running, [f"{host}:{port}"])

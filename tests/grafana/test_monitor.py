@@ -18,7 +18,7 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import psutil
 import pytest
@@ -135,7 +135,7 @@ def test_only_one_monitor_at_a_time_uses_a_history(tmp_path, monkeypatch):
     def monitor():
         return run("--node", "127.0.0.1:2", "--history", str(tmp_path / "history"))
 
-    for name in "prometheus_program", "_check_running", "_run":
+    for name in "prometheus_program", "_wait_for_cluster", "_run":
         monkeypatch.setattr(command, name, Mock())
     with closing(command._lock_history(tmp_path / "history")):
         assert "another `pegel monitor` uses" in monitor().output
@@ -146,7 +146,7 @@ def test_only_one_monitor_at_a_time_uses_a_history(tmp_path, monkeypatch):
 def test_the_exporter_gets_the_client_properties(tmp_path, monkeypatch):
     (file := tmp_path / "client.properties").write_text("bootstrap.servers=127.0.0.1:1")
     assert "--command-config needs --node" in run("-F", str(file)).output
-    for name in "prometheus_program", "_check_running", "_run":
+    for name in "prometheus_program", "_wait_for_cluster", "_run":
         monkeypatch.setattr(command, name, Mock())
     assert run("-F", str(file), "--node", "127.0.0.1:2").exit_code == 0
     processes, cluster = Mock(), command._run.call_args.args[0]
@@ -202,7 +202,7 @@ def test_a_password_is_readable_in_the_container_but_not_by_other_users(stopped_
     ("arguments", "advice"),
     [
         ([], "apt install prometheus"),
-        (["--data-dir", "elsewhere"], "run `pegel up` in this directory first"),
+        (["--data-dir", "elsewhere", "--compose", "out"], "run `pegel up` in this directory"),
         (["--compose", "."], "is not empty"),
         (["--node", "9098"], "has no host"),
         (["-b", "kafka:9092"], "--bootstrap needs --node"),
@@ -257,11 +257,32 @@ def nothing_starts(monkeypatch):
 @pytest.mark.ci
 @pytest.mark.usefixtures("nothing_starts")
 @pytest.mark.parametrize("response", [b"", b"not HTTP\n", b"HTTP/1.0 200 OK\r\n\r\n<html>"])
-def test_another_program_is_not_taken_for_a_node(response):
+def test_another_program_is_not_taken_for_a_node(response, monkeypatch):
+    monkeypatch.setattr(command, "time", Mock(sleep=Mock(side_effect=KeyboardInterrupt)))
     with responding(response) as address:
         done = run("--node", address)
     assert done.exit_code == 1
     assert "http.listener" in done.output
+
+
+@pytest.mark.usefixtures("nothing_starts")
+def test_the_monitor_waits_until_a_cluster_exists_and_responds(tmp_path, monkeypatch):
+    pages, started = {}, Mock()
+    steps = iter(
+        [
+            lambda: None,
+            lambda: Layout("id", {1: NodeLayout((1, 2, 3))}).save(tmp_path),
+            lambda: pages.update({"http://127.0.0.1:3/healthz": b'{"status": "ok"}'}),
+        ]
+    )
+    monkeypatch.setattr(command, "time", Mock(sleep=lambda _: next(steps)()))
+    monkeypatch.setattr(command, "fetch", pages.get)
+    monkeypatch.setattr(command, "speaks_tls", AsyncMock(return_value=False))
+    monkeypatch.setattr(command, "_run", started)
+    done = run("--data-dir", str(tmp_path))
+    assert done.exit_code == 0, done.output
+    assert done.output.count("there is no cluster") == done.output.count("no node responds") == 1
+    assert started.call_args.args[0].targets.nodes == ["127.0.0.1:3"]
 
 
 @pytest.mark.usefixtures("nothing_starts")

@@ -84,8 +84,8 @@ class CatchUp:
             result.figures |= {f"{prefix}{name}_ms": value for name, value in found.items()}
         if (count := self._latencies["during_consumed_"].histogram.count) < _FOR_A_P99:
             result.notes.append(
-                f"only {count} latencies were measured while the group caught up: raise --backlog "
-                "or --rate"
+                f"only {count:,} latencies were measured while the group caught up: raise "
+                "--backlog or --rate"
             )
 
 

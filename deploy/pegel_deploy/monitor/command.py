@@ -12,7 +12,8 @@ import signal
 import sys
 import tempfile
 import threading
-from collections.abc import Callable, Mapping, Sequence
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
@@ -35,7 +36,7 @@ from pegel_deploy.monitor import (
     configuration,
     discovery,
     logins,
-    own_rules,
+    own_files,
     reloading,
 )
 from pegel_deploy.monitor.configuration import Targets
@@ -56,6 +57,7 @@ _ONLY_TLS = (
     "`pegel deploy plan` has written, or see 'Your own Prometheus' in docs/operations/monitoring.md"
 )
 _TLS_TIMEOUT = 2.0
+_LOOK_SECONDS = 1.0
 
 
 def _port_options(function: Callable[..., None]) -> Callable[..., None]:
@@ -190,9 +192,10 @@ def monitor(
 
     Grafana and Alertmanager are started if they are installed; if one fails, the others go on. All
     run until Ctrl-C, and keep no data without --history. Brokers that join are monitored too.
-    Your own rules are read from pegel-rules/*.yml in the current directory, and again whenever they
-    change. If the nodes of --node need a login, it comes from --command-config, PEGEL_USER or
-    PEGEL_TOKEN_FILE.
+    The command waits for a cluster that has not started yet. Your own pegel-rules/*.yml,
+    pegel-jobs/*.yml and pegel-dashboards/*.json are read from the current directory, and again
+    whenever they change. If the nodes of --node need a login, it comes from --command-config,
+    PEGEL_USER or PEGEL_TOKEN_FILE.
 
     \b
     pegel monitor                              for this directory's `pegel up`
@@ -213,6 +216,10 @@ def monitor(
         raise click.UsageError(f"--compose has no exporter: remove {option} and --exporter-port")
     if compose and 0 in ports.values():
         raise click.UsageError("--compose cannot pick free ports: give their numbers")
+    rules, jobs, dashboards = map(own_files.read, own_files.KINDS)
+    if not compose:
+        prometheus_program()
+        _wait_for_cluster(nodes, Path(data_dir))
     if nodes:
         login = logins.of_nodes(nodes)
         read = partial(discovery.read_brokers, authorization=login.header if login else "")
@@ -228,7 +235,9 @@ def monitor(
         cluster.targets,
         apps=apps,
         alertmanager=own_alertmanager,
-        rules=own_rules.read(),
+        rules=rules,
+        jobs=jobs,
+        dashboards=dashboards,
         without_alerts=without_alerts,
     )
     cluster = replace(cluster, targets=targets)
@@ -236,8 +245,6 @@ def monitor(
         desktop = docker == "desktop" if docker else _has_docker_desktop()
         _write_compose(compose, cluster.targets, desktop, ports, history)
         return
-    prometheus_program()
-    _check_running(cluster.targets.nodes)
     chosen = choose_ports(cluster, given)
     for name, port in ports.items():
         if chosen[name] != port:
@@ -262,13 +269,17 @@ def _lock_history(history: Path) -> Lock:
         raise MonitorError(f"{history} cannot be used: {error.strerror}") from None
 
 
+def _no_cluster_in(directory: Path) -> str:
+    return (
+        f"there is no cluster in {directory}: run `pegel up` in this directory, or give its "
+        "--data-dir. For any other cluster, name each node with --node"
+    )
+
+
 def _local_cluster(directory: Path) -> Cluster:
     found = discovery.current_layout(directory)
     if found is None:
-        raise MonitorError(
-            f"there is no cluster in {directory}: run `pegel up` in this directory first, or give "
-            "its --data-dir. For any other cluster, name each node with --node"
-        )
+        raise MonitorError(_no_cluster_in(directory))
     nodes = discovery.listeners_of(found)
     login = logins.of_local_cluster(directory, found)
     access: dict[str, str] = {}
@@ -317,7 +328,22 @@ def _has_all(folder: Path, files: Mapping[str, str]) -> bool:
     return all(path.is_file() and path.read_bytes() == data for path, data in paths.items())
 
 
-def _check_running(nodes: Sequence[str]) -> None:
+def _wait_for_cluster(nodes: Sequence[str], directory: Path) -> None:
+    """Return once one of the nodes responds; without nodes, one of those in ``directory``."""
+    told = ""
+    while True:
+        found = None if nodes else discovery.current_layout(directory)
+        listeners = discovery.listeners_of(found) if found else nodes
+        if not (problem := _why_not_running(listeners) if listeners else _no_cluster_in(directory)):
+            return
+        if problem != told:
+            echo(f"pegel: waiting for the cluster, because {problem}", err=True)
+        told = problem
+        time.sleep(_LOOK_SECONDS)
+
+
+def _why_not_running(nodes: Sequence[str]) -> str:
+    """Return "" if a node responds. Raises MonitorError if the nodes require TLS."""
     # A response alone proves nothing: other programs may serve their start page for any path.
     silent = [node for node in nodes if b'"status"' not in (fetch(f"http://{node}/healthz") or b"")]
     problem = f"no node responds at {', '.join(silent)}"
@@ -325,12 +351,13 @@ def _check_running(nodes: Sequence[str]) -> None:
         for node in silent:
             if asyncio.run(_requires_tls(node)):
                 raise MonitorError(f"{node} {_ONLY_TLS}")
-        raise MonitorError(
-            f"{problem}: start the cluster first. If it is running, give each node's "
-            "http.listener as --node, not its port for clients"
+        return (
+            f"{problem}. If the cluster is running, give each node's http.listener as --node, not "
+            "its port for clients"
         )
     if silent:
         click.echo(f"pegel: {problem}; monitoring starts anyway", err=True)
+    return ""
 
 
 async def _requires_tls(node: str) -> bool:
@@ -351,20 +378,35 @@ def _run(cluster: Cluster, ports: Mapping[str, int], history: Path | None = None
             stack = Stack(processes, folder, ports, free, history)
             for name, where in stack.start(cluster):
                 echo(f"{name:<14}{where}")
-            echo(f"{'own rules':<14}{own_rules.described(cluster.targets.rules)}")
+            watchers = list(_watch_own_files(cluster.targets, processes, folder, stack.prometheus))
             if cluster.targets.without_alerts:
                 echo(f"{'alerts off':<14}{', '.join(cluster.targets.without_alerts)}")
             echo("Ctrl-C stops the monitoring")
             nodes = discovery.Discovery(folder, cluster.targets.nodes, cluster.find_nodes)
-            prometheus = reloading.Prometheus(processes, folder, stack.prometheus)
-            rules = reloading.RuleWatcher(cluster.targets.rules, prometheus.load)
             for message in processes.watch(
-                needed="Prometheus", chore=lambda: chain(nodes.refresh(), rules.refresh())
+                needed="Prometheus",
+                chore=lambda: chain(nodes.refresh(), *(w.refresh() for w in watchers)),
             ):
                 echo(f"pegel: {message}", err=True)
     finally:
         processes.stop()
     _clean_up(folder, keep_logs=processes.has_failures)
+
+
+def _watch_own_files(
+    targets: Targets, processes: Processes, folder: Path, address: str
+) -> Iterator[reloading.Watcher]:
+    """Name the user's files of each kind, and yield a watcher for them."""
+    prometheus = reloading.Prometheus(processes, folder, address)
+    # Grafana looks for changed files by itself.
+    load_dashboards = partial(reloading.replace_copies, folder, configuration.OWN_DASHBOARDS)
+    for title, kind, files, load in (
+        ("own rules", own_files.RULES, targets.rules, prometheus.load_rules),
+        ("own jobs", own_files.JOBS, targets.jobs, prometheus.load_jobs),
+        ("own boards", own_files.DASHBOARDS, targets.dashboards, load_dashboards),
+    ):
+        echo(f"{title:<14}{own_files.described(kind, files)}")
+        yield reloading.Watcher(kind, files, load)
 
 
 def _clean_up(folder: Path, *, keep_logs: bool) -> None:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import re
+import textwrap
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -10,7 +12,7 @@ from urllib.parse import urlsplit
 
 from pegel.text.parsing.addresses import parse_address
 from pegel_deploy.files import packaged
-from pegel_deploy.monitor import built_in_rules, grafana_settings, own_rules
+from pegel_deploy.monitor import built_in_rules, grafana_settings, own_files
 from pegel_deploy.monitor.logins import PageLogin
 
 BENCH = "localhost:9310"
@@ -18,10 +20,14 @@ PORTS = {"prometheus": 9090, "grafana": 3000, "alertmanager": 9393, "exporter": 
 PROMETHEUS_FILE = "prometheus/prometheus.yml"
 ALERTMANAGER_FILE = "prometheus/alertmanager.yml"
 NODES_FILE = "prometheus/nodes.json"
+# The folders with the copies of the user's files. Grafana looks for dashboards in subfolders too.
+OWN_RULES, OWN_DASHBOARDS = f"prometheus/{own_files.RULES}", f"dashboards/{own_files.DASHBOARDS}"
+_OWN_JOBS = f"  # The jobs of {own_files.JOBS}:\n"
 _PASSWORD_FILE = "password"  # Prometheus resolves it against the folder of its configuration
 # The name under which Docker Desktop's containers reach the host, including its loopback ports.
 _DESKTOP_HOST = "host.docker.internal"
 _LOOPBACK = {"localhost", "127.0.0.1", "::1"}
+_LOOPBACK_TARGET = re.compile(r"(?<![\w.-])(localhost|127\.0\.0\.1|\[::1\])(?=:\d)")
 _DISCOVERED_NODES = (
     "  - job_name: pegel",
     f"    file_sd_configs: [{{files: [{Path(NODES_FILE).name}], refresh_interval: 10s}}]",
@@ -58,7 +64,7 @@ class Targets:
         alertmanager: may also be a URL.
         login: for nodes that require authentication.
         exporter_token: for an exporter that requires authentication.
-        rules: the text of the user's own rule files, by name.
+        rules, jobs, dashboards: the text of the user's own files, by name.
         without_alerts: the built-in alerts that are turned off.
     """
 
@@ -70,6 +76,8 @@ class Targets:
     login: PageLogin | None = None
     exporter_token: str = field(default="", repr=False)
     rules: Mapping[str, str] = field(default_factory=dict)
+    jobs: Mapping[str, str] = field(default_factory=dict)
+    dashboards: Mapping[str, str] = field(default_factory=dict)
     without_alerts: Sequence[str] = ()
 
 
@@ -89,7 +97,7 @@ def nodes_json(nodes: Sequence[str]) -> str:
 
 def prometheus_yml(targets: Targets, *, discovers: bool = False) -> str:
     """With ``discovers``, the nodes are in ``NODES_FILE``, and they and the rules may change."""
-    own = f", {own_rules.FOLDER}/*" if targets.rules or discovers else ""
+    own = f", {own_files.RULES}/*" if targets.rules or discovers else ""
     lines = [
         "global:",
         "  scrape_interval: 5s",
@@ -119,7 +127,13 @@ def prometheus_yml(targets: Targets, *, discovers: bool = False) -> str:
     lines += ["  # Up while `pegel bench` runs.", *_job("pegel-bench", targets.benches)]
     if targets.benches:
         lines.append("    scrape_interval: 1s")  # each ack mode is measured for a few seconds only
-    return "\n".join(lines) + "\n"
+    return with_own_jobs("\n".join(lines) + "\n", targets.jobs)
+
+
+def with_own_jobs(text: str, jobs: Mapping[str, str]) -> str:
+    """Replace the user's jobs in a result of ``prometheus_yml``."""
+    own = "".join(textwrap.indent(f"{each}\n", "  ") for each in jobs.values())
+    return text.partition(_OWN_JOBS)[0] + (_OWN_JOBS + own if own else "")
 
 
 def _job(name: str, addresses: Sequence[str]) -> list[str]:
@@ -138,15 +152,16 @@ def program_files(targets: Targets) -> dict[str, str]:
     files = {PROMETHEUS_FILE: prometheus_yml(targets), ALERTMANAGER_FILE: _ALERTMANAGER}
     if targets.login is not None:
         files[f"prometheus/{_PASSWORD_FILE}"] = targets.login.secret
-    files |= built_in_rules.files(targets.without_alerts) | own_rule_files(targets.rules)
+    files |= built_in_rules.files(targets.without_alerts) | below(OWN_RULES, targets.rules)
+    files |= below(OWN_DASHBOARDS, targets.dashboards)
     for folder in ("dashboards", "provisioning/dashboards", "provisioning/datasources"):
-        files |= {f"{folder}/{name}": text for name, text in packaged(folder).items()}
+        files |= below(folder, packaged(folder))
     return files
 
 
-def own_rule_files(rules: Mapping[str, str]) -> dict[str, str]:
-    """The copies of the user's rule files, by path."""
-    return {f"prometheus/{own_rules.FOLDER}/{name}": text for name, text in rules.items()}
+def below(folder: str, files: Mapping[str, str]) -> dict[str, str]:
+    """The files by their paths in this folder."""
+    return {f"{folder}/{name}": text for name, text in files.items()}
 
 
 def compose_files(
@@ -169,6 +184,7 @@ def compose_files(
             exporters=_from_desktop(targets.exporters),
             apps=_from_desktop(targets.apps),
             benches=_from_desktop(targets.benches),
+            jobs={n: _LOOPBACK_TARGET.sub(_DESKTOP_HOST, job) for n, job in targets.jobs.items()},
             alertmanager=targets.alertmanager and _url_from_desktop(targets.alertmanager),
         )
     alertmanager = f"{'alertmanager' if desktop else 'localhost'}:{ports['alertmanager']}"

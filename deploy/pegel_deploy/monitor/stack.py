@@ -15,7 +15,7 @@ from pegel_deploy.monitor import (
     built_in_rules,
     configuration,
     grafana_settings,
-    own_rules,
+    own_files,
     programs,
 )
 from pegel_deploy.monitor.configuration import Targets
@@ -189,7 +189,7 @@ class Stack:
 
     def _start_prometheus(self, targets: Targets) -> tuple[str, str]:
         file = self._folder / configuration.PROMETHEUS_FILE
-        file.write_text(configuration.prometheus_yml(targets, discovers=True))
+        file.write_text(configuration.prometheus_yml(targets, discovers=True), "utf-8")
         nodes = configuration.nodes_json(targets.nodes)
         (self._folder / configuration.NODES_FILE).write_text(nodes)
         address = self._address("prometheus")
@@ -205,8 +205,11 @@ class Stack:
         try:
             self._processes.start("Prometheus", command, f"http://{address}/-/ready")
         except MonitorError as error:  # The user has to correct the rule file, not its copy.
-            copies = str(file.with_name(own_rules.FOLDER))
-            raise MonitorError(error.message.replace(copies, own_rules.FOLDER)) from None
+            copies = str(file.with_name(own_files.RULES))
+            message = error.message.replace(copies, own_files.RULES)
+            if targets.jobs and f"parsing YAML file {file}" in message:
+                message += f"\nThat file ends with your jobs: correct them in {own_files.JOBS}"
+            raise MonitorError(message) from None
         # Debian's build has its pages under /classic, and reports a missing one with status 200.
         for alerts in f"http://{address}/alerts", f"http://{address}/classic/alerts":
             if b"<html" in (fetch(alerts) or b""):

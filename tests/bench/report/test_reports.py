@@ -99,6 +99,7 @@ def test_the_ratios_in_json_keep_their_names() -> None:
         "longest gap ms, all killed, back s",
         "sweep": "requests/s, broker CPU µs/request",
         "highest-rate": "records/s",
+        "backlog": "time to catch up s, consumed p50 during ms, consumed p99 during ms",
     }
 
 
