@@ -222,7 +222,7 @@ async def test_a_run_that_is_slower_than_the_saved_one_exits_with_code_3(tmp_pat
     verdicts = {one["figure"]: one["verdict"] for one in json.loads(out)["saved"]["changes"]}
     assert verdicts["p99_ms"] == "better"
     # On a busy machine, the two new rounds may differ by more than their median.
-    assert code == {"regression": 3, "same": 0}[verdicts["p50_ms"]]
+    assert code == {"regression": 3, "in spread": 0}[verdicts["p50_ms"]]
     assert ("may be at most 10% worse" in err) == (code == 3)
 
 

@@ -50,7 +50,10 @@ _FACTS = (
             BACKLOG,
             f"Median until consumed, {phase} that time",
             f.in_phase(phase, f.CONSUMED_P50),
-            (f.in_phase(phase, f.CONSUMED_P99)._replace(title="p99"),),
+            (
+                f.in_phase(phase, f.CONSUMED_P99)._replace(title="p99"),
+                f.in_phase(phase, f.P99)._replace(title="ack p99"),
+            ),
         )
         for phase in ("before", "during")
     ),

@@ -19,7 +19,8 @@ from pegel_tools.cli.shared.tables import show_table
 
 SAVED = "saved run"  # its name among the targets
 HEADINGS = ("case", "figure", "saved", "now", "change", "spread", "")
-BETTER, SAME, WORSE, REGRESSION, NO_VERDICT = "better", "same", "worse", "regression", "no verdict"
+BETTER, WORSE, REGRESSION = "better", "worse", "regression"
+IN_SPREAD, NO_VERDICT = "in spread", "no verdict"
 # In a short run, a few requests decide these.
 _TAILS = ("p99.9_ms", "max_ms")
 # These say nothing about the conditions, or differ in every run.
@@ -83,7 +84,7 @@ def _change(
     if min(len(old), len(new)) < 2 or figure.at_least([*saved, *now]):
         verdict = NO_VERDICT
     elif abs(change) <= spread:
-        verdict = SAME
+        verdict = IN_SPREAD
     elif loss < 0:
         verdict = BETTER
     else:
@@ -132,9 +133,10 @@ def misses(report: Report) -> list[str]:
 def summary(report: Report) -> str:
     """The verdict on the whole comparison, in a few sentences."""
     assert report.saved is not None
-    verdicts = [one.verdict for one in changes(report)]
+    found = changes(report)
+    verdicts = [one.verdict for one in found]
     worse = verdicts.count(WORSE) + verdicts.count(REGRESSION)
-    since = visible(str(report.saved.environment.get("at", "the saved run")))
+    since = visible(str(report.saved.environment.get("at", "the saved run"))).partition("T")[0]
     sentences = []
     if judged := len(verdicts) - verdicts.count(NO_VERDICT):
         sentences.append(
@@ -142,7 +144,13 @@ def summary(report: Report) -> str:
             f"{since}, by more than the spread of the rounds."
         )
     if judged and (limit := report.max_regression) is not None:
-        sentences.append(f"Beyond the limit of {100 * limit:g}%: {verdicts.count(REGRESSION)}.")
+        beyond = verdicts.count(REGRESSION) or "none"
+        sentences.append(f"The limit of {100 * limit:g}% is exceeded by {beyond} of them.")
+        if rough := sum(one.verdict == IN_SPREAD and one.spread > limit for one in found):
+            sentences.append(
+                f"For {rough} of them, the spread is wider than that limit, and could hide a "
+                "regression: use more `--seconds` or a quieter machine."
+            )
     if NO_VERDICT in verdicts:
         sentences.append("A single round or a lower bound gets no verdict: use `--rounds 5`.")
     if lacking := sum(not saved for saved, _ in _pairs(report)):

@@ -32,6 +32,8 @@ def _records(report: Report) -> Iterator[str]:
         varies = setup.get("payload_file") or setup.get("payload") == "json"
         sizes = _swept(report, "record-bytes") or setup["record_bytes"]
         yield f"records of {listed(sizes)} bytes{' on average' * bool(varies)}"
+    if backlog := setup.get("backlog"):
+        yield f"a backlog of {backlog / 1e6:,.10g} MB"
     sampled = [row for row in report.rows if row.compression]
     # The default run also measures latency, with single records.
     rows = [row for row in sampled if row.workload == "throughput"] or sampled
