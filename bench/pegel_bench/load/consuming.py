@@ -224,7 +224,7 @@ async def _consume_pegel(spec: ConsumeLoad, meter: Meter) -> None:
                 consumer.seek((spec.topic, batch.partition), 0)
 
 
-def _take_batch(batch: ConsumerBatch[bytes | None, bytes | None], meter: Meter) -> None:
+def _take_batch(batch: ConsumerBatch[bytes, bytes], meter: Meter) -> None:
     offsets, size = batch.offsets, sum(map(len, filter(None, batch.values)))
     meter.take(batch.partition, offsets[0], offsets[-1] + 1, len(offsets), size)
 

@@ -193,7 +193,9 @@ def show(console: Console, report: Report) -> None:
     colours = {BETTER: "green", WORSE: "yellow", REGRESSION: "bold red"}
     console.print()
     if found := lines(changes(report)):
-        rows = [[*line[:-1], Text(line[-1], colours.get(line[-1], "dim"))] for line in found]
+        rows: list[list[str | Text]] = [
+            [*line[:-1], Text(line[-1], colours.get(line[-1], "dim"))] for line in found
+        ]
         title = "compared with the saved run: median of the rounds"
         show_table(console, HEADINGS, rows, title=title, right=range(2, 6), keys=2, verdict=True)
     console.print(Text(summary(report)))
