@@ -114,7 +114,7 @@ CLUSTER = Dashboard(
             (
                 q(
                     f'sum by (phase) (rate(pegel_produce_phase_seconds_total{{{N},acks="all"}}{RATE}))'
-                    f' / on() group_left (sum(rate(pegel_produce_duration_seconds_count{{{N},acks="all"}}{RATE})) > 0)',
+                    f' / on() group_left () (sum(rate(pegel_produce_duration_seconds_count{{{N},acks="all"}}{RATE})) > 0)',
                     "{{phase}}",
                     "nothing is written with acks=all",
                 ),

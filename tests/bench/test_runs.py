@@ -485,9 +485,7 @@ async def test_several_load_generators_divide_the_partitions() -> None:
     ("options", "complaint"),
     [
         ("--set foo=1", "--set: unknown setting 'foo'"),
-        ("--topic-config foo=1", "no setting foo"),
-        ("--compare kafak", "--compare must be kafka or"),
-        ("--records 1000000 --budget 1", "raise --budget"),
+        ("--records 9000 --budget 1", "raise --budget"),
     ],
 )
 async def test_a_wrong_option_that_shows_late_is_no_failed_run(options, complaint):

@@ -308,8 +308,6 @@ class LoadPlan:
             raise click.UsageError("--backlog needs a topic that keeps its history, uncompacted")
         if size < _BACKLOG_BYTES_MIN:
             raise click.UsageError("--backlog needs at least 1MB: give a unit, as in 2GB")
-        if options.budget and options.budget * 1e6 < size:
-            raise click.UsageError("--backlog does not fit into --budget")
 
     def _check_byte_rates(self) -> None:
         options = self.options
@@ -340,6 +338,9 @@ class LoadPlan:
 
     def _check_counts(self) -> None:
         options = self.options
+        size = options.backlog or (options.records or 0) * max(options.record_bytes)
+        if options.budget and options.budget * 1e6 < size:
+            raise click.UsageError(f"this load writes {size / 1e6:,.10g} MB: raise --budget")
         if self.is_compacted and not options.keys:
             raise click.UsageError("a compacted topic refuses records without a key: add --keys")
         if options.members > min(options.partition_counts):
