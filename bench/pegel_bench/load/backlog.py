@@ -17,6 +17,8 @@ from pegel_bench.load.latencies import Latencies, percentiles_ms
 from pegel_bench.load.spec import ConsumeLoad, EndToEndLoad, LoadResult
 
 _FOR_A_P99 = 100  # latencies
+# With this share of a core, the group hardly ever waits for a broker.
+_BUSY = 0.9
 
 
 class CatchUp:
@@ -79,6 +81,11 @@ class CatchUp:
         result.lost, result.doubled = result.lost + read.lost, result.doubled + read.doubled
         result.figures["catch_up_s"] = read.seconds
         result.figures["catch_up_mb_per_s"] = read.bytes / read.seconds / 1e6
+        if read.cpu_seconds > _BUSY * read.seconds:
+            result.notes.append(
+                "the new group used a whole core to decode its records, so the client limits the "
+                "time to catch up: larger --record-bytes show more of the brokers"
+            )
         for prefix, latencies in self._latencies.items():
             found = percentiles_ms(latencies.histogram)
             result.figures |= {f"{prefix}{name}_ms": value for name, value in found.items()}

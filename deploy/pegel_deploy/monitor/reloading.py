@@ -18,6 +18,8 @@ _LOADED_AT = re.compile(rb"(?m)^prometheus_config_last_reload_success_timestamp_
 _REFUSED = "Error reloading config"
 _REASON = re.compile(r'msg="loading groups failed".* err="(.*)"')
 _OTHER_REASON = re.compile(r'err=".*parsing YAML file \S+: (.*)"')
+# The jobs are parsed as a part of Pegel's file, whose line numbers would mislead.
+_LINE_OF_COPY = re.compile(r"(?:\\n *)?line \d+: ")
 
 
 class Prometheus:
@@ -61,11 +63,14 @@ class Prometheus:
             self._processes.pause()
             if _REFUSED in (said := self._processes.output_of("Prometheus")[logged:]):
                 reasons = (
-                    "; ".join(_REASON.findall(said) or _OTHER_REASON.findall(said)) or said.strip()
+                    "; ".join(
+                        _REASON.findall(said) or _OTHER_REASON.findall(_LINE_OF_COPY.sub(" ", said))
+                    )
+                    or said.strip()
                 )
                 # The user has to correct the rule file, not its copy.
                 reasons = reasons.replace(str(self._copies), own_files.RULES)
-                raise MonitorError(reasons.replace('\\"', '"').replace("\\n", ""))
+                raise MonitorError(reasons.replace('\\"', '"'))
             if (now := self._loaded_at()) and loaded_at and now != loaded_at:
                 return
         raise MonitorError(f"Prometheus has not confirmed them within {_RELOAD_SECONDS:g} s")

@@ -23,14 +23,16 @@ def catching_up(*events):
 
 async def test_a_record_counts_for_the_phase_in_which_it_was_due():
     progress = [{"event": "progress", "at": at} for at in (10.0, 11.0)]
-    catch_up = catching_up(*progress, {"event": "result", "seconds": 2.0, "bytes": 8_000_000})
+    read = {"event": "result", "seconds": 2.0, "cpu_seconds": 2.0, "bytes": 8_000_000}
+    catch_up = catching_up(*progress, read)
     await catch_up._reading
     catch_up.add("consumed_", due=9.5, now=10.5)
     catch_up.add("consumed_", due=10.5, now=12.5)
     catch_up.add_figures(result := LoadResult())
     names = ("before_consumed_max_ms", "during_consumed_p50_ms", "catch_up_mb_per_s")
     assert [result.figures[name] for name in names] == pytest.approx([1000, 2000, 4], rel=0.001)
-    assert "raise --backlog" in result.notes[0]
+    assert "the client limits" in result.notes[0]
+    assert "raise --backlog" in result.notes[1]
 
 
 async def test_a_group_that_has_not_caught_up_gives_no_figures():
