@@ -301,7 +301,6 @@ class LoadPlan:
             raise click.UsageError(unused[name])
 
     def _check_backlog(self, size: int) -> None:
-        options = self.options
         if self.modes != ["open"]:
             raise click.UsageError("--backlog needs --mode open, at a fixed --rate")
         if self.is_compacted:
