@@ -8,8 +8,8 @@ from pegel_controller.metadata.features import (
     GROUPS,
     SHARE_GROUPS,
     SUPPORTED,
-    extension_features,
     level_of,
+    metadata_features,
 )
 
 # The highest level of each feature that a broker supports.
@@ -25,7 +25,7 @@ def supported_features(*, has_extension: bool = False) -> SupportedFeatures:
     return (
         *transactions.supported_features(),
         *groups,
-        *extension_features(has_extension=has_extension),
+        *metadata_features(has_extension=has_extension),
     )
 
 

@@ -246,7 +246,8 @@ class CoordinatorManager:
             return
         standbys = runtime.standbys
         standby = standbys.get(partition) or standbys.add(partition, LocalReplicaLog(replica))
-        standby.is_preferred = state.replicas[0] == self._replicas.node_id
+        preferred = state.preferred_leader(replica.core.async_brokers)
+        standby.is_preferred = preferred == self._replicas.node_id
         if isinstance(replica.core.state, Leader) and runtime.shard(partition) is None:
             runtime.load(partition, ReplicaLog(self._replicas, replica))
 

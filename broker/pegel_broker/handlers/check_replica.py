@@ -26,4 +26,5 @@ def check_replica(request: Request[CheckReplicaRequest]) -> CheckReplicaResponse
         size_bytes=log.size_bytes,
         leader_epoch=replica.core.state.epoch,
         log_end_offset=log.log_end_offset,
+        committed_offset=min(log.stored_offset, replica.core.high_watermark),
     )

@@ -77,6 +77,7 @@ def fetch(request: Request[FetchRequest[list[FetchItem]]]) -> Answer:
         replica_epoch=message.replica_state.replica_epoch,
         read_committed=message.isolation_level == 1,
         rack=message.rack_id,
+        reader=request.peer,
         allow_follower=version >= 11,
         may_stay_on_former_leader=follower or max_wait_ms <= 0 or _has_rack(request),
         takes_unchecked=is_broker and message.takes_unchecked,
@@ -89,14 +90,13 @@ def fetch(request: Request[FetchRequest[list[FetchItem]]]) -> Answer:
 
 
 def _has_rack(request: Request[FetchRequest[list[FetchItem]]]) -> bool:
-    """Whether this broker has a rack, so that leaders send it new high watermarks promptly.
+    """Whether this broker or the consumer has a rack, so that a leader may have sent it here.
 
-    No consumer is redirected to a follower without a rack. If such a follower has led the
-    partition, a consumer that waits there has probably missed the leader change, as happens to
-    clients that send no leader epoch.
+    Otherwise, a consumer that waits at a follower which has led the partition has probably missed
+    the leader change, as happens to clients that send no leader epoch.
     """
     own = request.broker.image.brokers.get(request.broker.node_id)
-    return own is not None and bool(own.rack)
+    return bool(request.message.rack_id) or (own is not None and bool(own.rack))
 
 
 def _response_after_wait(

@@ -280,7 +280,7 @@ def _described(
         leader_id=state.leader,
         leader_epoch=state.leader_epoch,
         replica_nodes=list(state.replicas),
-        isr_nodes=list(state.isr),
+        isr_nodes=list(state.keeping_up),
         eligible_leader_replicas=list(state.elr),
         last_known_elr=list(state.last_known_elr),
         offline_replicas=offline(broker.image.brokers, partition, state),

@@ -57,7 +57,7 @@ def describe(brokers: Brokers, topic: TopicState) -> list[MetadataResponsePartit
             leader_id=p.leader,
             leader_epoch=p.leader_epoch,
             replica_nodes=list(p.replicas),
-            isr_nodes=list(p.isr),
+            isr_nodes=list(p.keeping_up),
             offline_replicas=offline(brokers, (topic.topic_id, number), p),
         )
         for number, p in enumerate(topic.partitions)

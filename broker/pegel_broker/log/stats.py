@@ -152,7 +152,8 @@ class ReplicationStats:
 
         A replica that a reassignment removes does not count as having left the ISR.
         """
-        if before.isr != now.isr:
-            left = [r for r in before.isr if r not in now.isr and r in now.replicas]
+        old, new = before.keeping_up, now.keeping_up
+        if old != new:
+            left = [r for r in old if r not in new and r in now.replicas]
             self.isr_shrinks += bool(left)
-            self.isr_expands += not {*now.isr} <= {*before.isr}
+            self.isr_expands += not {*new} <= {*old}

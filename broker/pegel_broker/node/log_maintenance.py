@@ -51,7 +51,7 @@ class LogMaintenance:
         self.cleaner = Cleaner(
             broker.world,
             replicas.logs,
-            replicas.are_all_in_sync,
+            replicas.tombstones.may_expire,
             table_bytes=self.compaction_memory,
             interval=self.compaction_interval,
             bytes_per_second=self.compaction_limit,

@@ -140,6 +140,7 @@ class FetchPlan:
         "min_bytes",
         "rack",
         "read_committed",
+        "reader",
         "replica_epoch",
         "replica_id",
         "takes_unchecked",
@@ -158,6 +159,7 @@ class FetchPlan:
         allow_follower: bool = False,
         may_stay_on_former_leader: bool = True,
         takes_unchecked: bool = False,
+        reader: str = "",
     ) -> None:
         self.items = items
         self.max_wait_ms = max_wait_ms
@@ -167,6 +169,8 @@ class FetchPlan:
         self.replica_epoch = replica_epoch
         self.read_committed = read_committed
         self.rack = rack
+        # The consumer's address. Client ids cannot tell readers apart, as many keep the default.
+        self.reader = reader
         # Clients that report their rack can be redirected to a follower (Fetch v11, KIP-392).
         self.allow_follower = allow_follower
         # Whether a follower that has led keeps a consumer that has read all of its records.

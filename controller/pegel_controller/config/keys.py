@@ -162,6 +162,13 @@ _recover_long = lru_cache(maxsize=8)(_recover)
 _REPLICAS = re.compile(r"[0-9]+:[0-9]+")
 
 
+def broker_ids(value: Value) -> str:
+    """A check: each item is the id of a broker."""
+    assert isinstance(value, list)
+    is_valid = all(re.fullmatch("[0-9]{1,10}", item) for item in value)
+    return "" if is_valid else "write the ids of brokers, such as 3 or 4,5"
+
+
 def throttled_replicas(value: Value) -> str:
     """A check: all replicas, or partition:broker each."""
     assert isinstance(value, list)

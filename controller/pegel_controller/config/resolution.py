@@ -12,7 +12,13 @@ from pegel_controller.config.group_keys import GROUP_CONFIGS, limits
 from pegel_controller.config.keys import ConfigKey, Effect, default_value, recover
 from pegel_controller.config.kinds import ConfigType, Value, write
 from pegel_controller.config.listener_keys import broker_key, own_name
-from pegel_controller.config.topic_keys import TOPIC_CONFIGS, is_refused_by_kafka, syncs_each_write
+from pegel_controller.config.topic_keys import (
+    ASYNC_BROKERS,
+    TOPIC_CONFIGS,
+    is_refused_by_kafka,
+    syncs_each_write,
+)
+from pegel_controller.metadata.features import REPLICATION, level_of
 from pegel_controller.metadata.group_configs import configs_of
 from pegel_controller.metadata.image import RESOURCE_BROKER, RESOURCE_TOPIC, MetadataImage
 from pegel_controller.metadata.replication_defaults import (
@@ -21,6 +27,8 @@ from pegel_controller.metadata.replication_defaults import (
     has_default_minimum,
     members,
 )
+
+_NO_BROKERS: frozenset[int] = frozenset()
 
 
 class ConfigSource(IntEnum):
@@ -163,6 +171,26 @@ def is_synced_topic(image: MetadataImage, topic: str, static: Mapping[str, str])
     """Whether the topic has every committed record on its replicas' disks."""
     values = (topic_value(image, topic, n, static) for n in ("write.caching", "flush.messages"))
     return syncs_each_write(*values)
+
+
+def async_brokers_of(image: MetadataImage, topic: str, static: Mapping[str, str]) -> frozenset[int]:
+    """The brokers that the topic's writes should not wait for; for "", the cluster's default."""
+    return async_brokers_with(image, image.configs.get((RESOURCE_TOPIC, topic), {}), static)
+
+
+def async_brokers_with(
+    image: MetadataImage, overrides: Mapping[str, str], static: Mapping[str, str]
+) -> frozenset[int]:
+    """Like ``async_brokers_of``, for a topic that has these configs of its own.
+
+    A value in a properties file has no effect until all nodes know the setting.
+    """
+    named = _own_value(_places(image, static, None), overrides, TOPIC_CONFIGS[ASYNC_BROKERS])
+    assert isinstance(named, list)
+    if not named or level_of(image, REPLICATION) <= 0:
+        return _NO_BROKERS
+    # Earlier releases stored any text under a broker setting that they did not know.
+    return frozenset(int(broker) for broker in named if broker.isdecimal())
 
 
 def effective_topic_config(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from pegel_controller.config.keys import ConfigKey, Effect, table, throttled_replicas
+from pegel_controller.config.keys import ConfigKey, Effect, broker_ids, table, throttled_replicas
 from pegel_controller.config.kinds import INT_MAX, LONG_MAX, ConfigType, Value
 
 _T = ConfigType
@@ -13,6 +13,7 @@ NOT_PREALLOCATED = (
     "the size of a segment file must show where its records end, also after a crash; on Linux, "
     "Kafka's preallocated files do not reserve disk space either"
 )
+ASYNC_BROKERS = "async.brokers"
 FENCING_LOCK = "fencing.lock"
 # The largest array of a JVM. As the default of max.decompressed.message.bytes, it means no limit.
 ANY_RECORD_BYTES = INT_MAX - 8
@@ -52,6 +53,11 @@ def _topic(
 
 
 TOPIC_CONFIGS = table([
+    _topic(ASYNC_BROKERS, _T.LIST, "",
+           "Ids of distant or slow brokers. Writes wait for their replicas only when too few "
+           "others are in sync, and they lead only if no other can. Needs min.insync.replicas of "
+           "2 or more.",
+           ASYNC_BROKERS, check=broker_ids),
     _topic("cleanup.policy", _T.LIST, "delete",
            "What happens to old segments. Empty: they are kept.",
            "log.cleanup.policy", choices=("compact", "delete")),
@@ -162,7 +168,7 @@ TOPIC_CONFIGS = table([
 def is_refused_by_kafka(name: str, value: str | None) -> bool:
     """Whether Apache Kafka lacks this config of a topic, or does not allow this value."""
     is_too_small = name == "segment.bytes" and value is not None and int(value) < 1 << 20
-    return is_too_small or name in {FENCING_LOCK, "write.caching"}
+    return is_too_small or name in {ASYNC_BROKERS, FENCING_LOCK, "write.caching"}
 
 
 def syncs_each_write(write_caching: Value, flush_messages: Value) -> bool:

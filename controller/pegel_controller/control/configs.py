@@ -24,6 +24,7 @@ from pegel_controller.config import (
 )
 from pegel_controller.config.group_keys import limits
 from pegel_controller.config.kinds import trim
+from pegel_controller.control.async_brokers import why_not_changed
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.control.topics import TopicError, check_fencing, check_name
 from pegel_controller.metadata.features import SHARE_GROUPS, level_of
@@ -123,9 +124,12 @@ def _plan(
         _operate(table.get(operation.key), new, operation, SET if full else operation.operation)
     check(proposed, name, old, new)
     record = partial(record_of, name) if is_group else partial(ConfigRecord, kind, name)
-    return [
+    records: list[Record] = [
         record(key, new.get(key)) for key in sorted({*old, *new}) if old.get(key) != new.get(key)
     ]
+    if why := why_not_changed(proposed, records):
+        raise _refused(why, ErrorCode.INVALID_CONFIG)
+    return records
 
 
 def _changed(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, str]:

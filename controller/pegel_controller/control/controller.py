@@ -11,6 +11,7 @@ from pegel.monitoring.reasons import Reason
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.scheduling.steps import Steps
 from pegel_controller.config import is_secret
+from pegel_controller.config.topic_keys import ASYNC_BROKERS
 from pegel_controller.control import (
     elections,
     features,
@@ -235,7 +236,7 @@ class Controller:
         if slow.keys() - slow_before:
             # Ask a slow leader to hand over its partitions right away, because producers are
             # waiting.
-            self._relieve()
+            self._relieve(now)
         if slow and not response.error:
             response = replace(response, slow_brokers=tuple(sorted(slow.items())))
         if len(self.handovers) and not response.error:
@@ -492,6 +493,8 @@ class Controller:
                 if not request.validate_only:
                     records += minimums.on_altered(self.proposed, resource, made, full=request.full)
                     records += elections.elect_where_allowed(self.proposed, made, self.recoveries)
+                    if any(isinstance(x, r.ConfigRecord) and x.key == ASYNC_BROKERS for x in made):
+                        self._next_upkeep = now
             kind, name = resource.resource_type, resource.resource_name
             results.append(m.ConfigResourceResult(kind, name, code, message))
         return ControllerResult(tuple(records), m.AlterConfigsResponse(tuple(results)))
@@ -576,7 +579,7 @@ class Controller:
             # Check the feature levels again. A controller with an older release may have prevented
             # a higher level, and may have left the cluster since.
             records += self._settle()
-            self._relieve()
+            self._relieve(now)
         if self.brokers.end_restarts(now) or now >= self._next_balance:
             self._next_balance = now + self.options.balance_interval
             if elections.balances(self.proposed):
@@ -585,11 +588,12 @@ class Controller:
                 elections.balance(self.proposed, most, self.handovers, unfit, loading)
         return self._moved(records, None)
 
-    def _relieve(self) -> None:
-        """Ask leaders that are slow or have a full disk to hand over their partitions."""
+    def _relieve(self, now: float) -> None:
+        """Ask leaders that are slow, full or asynchronous to hand over their partitions."""
         most = self.options.balance_batch_max
         handicaps = self.brokers.handicaps()
-        elections.relieve(self.proposed, most, self.handovers, handicaps)
+        unfit = self._unfit(now).union(self.brokers.restarted)
+        elections.relieve(self.proposed, most, self.handovers, handicaps, unfit)
 
     def _unfit(self, now: float) -> frozenset[int]:
         """Return the live brokers that should not become leaders or get new replicas.

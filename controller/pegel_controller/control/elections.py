@@ -18,7 +18,7 @@ from pegel_controller.control.partitions import (
 )
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.recovery import Recoveries
-from pegel_controller.control.successors import Handicaps, Replica
+from pegel_controller.control.successors import NO_HANDICAPS, Handicaps, Replica
 from pegel_controller.metadata.image import (
     NO_LEADER,
     BrokerState,
@@ -70,8 +70,9 @@ def alter_partitions(
             proposed.eligible_for(key),
             min_isr=min_isr,
             unclean=unclean,
-            reason=Reason.TOO_SLOW if len(isr) < len(old.isr) else Reason.CAUGHT_UP,
+            reason=_why_altered(old, isr, item.async_replicas),
             recovery_state=item.leader_recovery_state,
+            async_replicas=item.async_replicas,
         )
         if change is not None:
             if item.detail:
@@ -90,9 +91,19 @@ def alter_partitions(
                 isr=new.isr,
                 leader_recovery_state=new.leader_recovery_state,
                 partition_epoch=new.partition_epoch,
+                async_replicas=new.async_replicas,
             )
         )
     return records, results
+
+
+def _why_altered(
+    old: PartitionState, isr: tuple[int, ...], async_replicas: tuple[int, ...]
+) -> Reason:
+    before, after = set(old.keeping_up), {*isr, *async_replicas}
+    if before == after and isr != old.isr:
+        return Reason.STEPPED_BACK if set(isr) <= set(old.isr) else Reason.STEPPED_IN
+    return Reason.TOO_SLOW if len(after) < len(before) else Reason.CAUGHT_UP
 
 
 def _check(
@@ -188,7 +199,7 @@ def _elect_one(
     election_type: int,
     recoveries: Recoveries,
 ) -> tuple[PartitionChangeRecord | None, ErrorCode, str | None]:
-    preferred = old.preferred_leader
+    preferred = proposed.preferred_leader(key)
     if old.leader == preferred or (election_type == 1 and old.leader != -1):
         code = ErrorCode.ELECTION_NOT_NEEDED
         return None, code, "The partition already has the leader that this election would choose."
@@ -307,24 +318,33 @@ def balances(proposed: ProposedState) -> bool:
 
 
 def relieve(
-    proposed: ProposedState, limit: int, handovers: Handovers, handicaps: Handicaps
+    proposed: ProposedState,
+    limit: int,
+    handovers: Handovers,
+    handicaps: Handicaps,
+    unfit: Set[int] = frozenset(),
 ) -> None:
-    """Ask leaders that are slow or have a full disk to hand over to a healthier replica."""
-    brokers = handicaps.impaired
-    if not brokers:
-        return
-    asked = 0
+    """Ask leaders that are slow, full or asynchronous to hand over to a better replica.
+
+    A leader that is only asynchronous can wait until its successor is ready, as in ``balance``.
+    """
+    impaired, asked = handicaps.impaired, 0
     for topic_id, topic in proposed.image.topics_by_id.items():
-        for number, old in enumerate(topic.partitions):
+        async_brokers = proposed.async_brokers(topic_id)
+        brokers = impaired | async_brokers
+        for number, old in enumerate(topic.partitions if brokers else ()):
             if old.leader not in brokers:
                 continue
-            eligible, own = (
-                proposed.eligible_for((topic_id, number)),
-                handicaps.impairment(old.leader),
-            )
-            healthier = (r for r in old.target if r in old.isr and handicaps.impairment(r) < own)
-            if any(map(eligible, healthier)):
-                handovers.ask((topic_id, number), old.leader_epoch)
+            key, own = (topic_id, number), handicaps.impairment(old.leader, async_brokers)
+            better = [
+                r
+                for r in old.target
+                if r in old.isr and handicaps.impairment(r, async_brokers) < own
+            ]
+            if old.leader not in impaired:
+                better = [r for r in better if r not in unfit and (key, r) not in handicaps.loading]
+            if any(map(proposed.eligible_for(key), better)):
+                handovers.ask(key, old.leader_epoch)
                 asked += 1
                 if asked >= limit:
                     return
@@ -346,8 +366,9 @@ def balance(
     """
     asked = 0
     for topic_id, topic in proposed.image.topics_by_id.items():
+        async_brokers = proposed.async_brokers(topic_id)
         for number, old in enumerate(topic.partitions):
-            preferred = old.preferred_leader
+            preferred = old.preferred_leader(async_brokers)
             if old.leader in (preferred, NO_LEADER) or preferred not in old.isr:
                 continue
             if preferred in unfit or ((topic_id, number), preferred) in loading:
@@ -389,10 +410,11 @@ def offline_replicas(
     changes: list[Record] = []
     for key in failed:
         old = proposed.partition(key)
-        if broker_id not in (*old.isr, *old.elr, old.leader):
+        if broker_id not in (*old.keeping_up, *old.elr, old.leader):
             continue
         min_isr, unclean = proposed.policy(key[0])
         isr = tuple(x for x in old.isr if x != broker_id)
+        successors = proposed.successors(key) if old.leader == broker_id else []
         change = next_partition(
             *key,
             old,
@@ -401,6 +423,7 @@ def offline_replicas(
             min_isr=min_isr,
             unclean=unclean,
             lost=broker_id,
+            prefer=NO_HANDICAPS.best(key, successors, proposed.async_brokers(key[0])),
             reason=Reason.REPLICA_FAILED if reasons[key] else Reason.LOG_DIRECTORY_FAILED,
         )
         if change is not None:

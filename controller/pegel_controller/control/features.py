@@ -17,11 +17,13 @@ from collections.abc import Mapping
 from pegel.protocol import dead_letters
 from pegel.protocol.errors import ErrorCode
 from pegel_controller.config.topic_keys import FENCING_LOCK
+from pegel_controller.control.async_brokers import what_uses_async_brokers
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.metadata.extension import SHARED_STATE
 from pegel_controller.metadata.features import (
     NOT_OFFERED,
     OF_CONTROLLERS,
+    REPLICATION,
     SHARE_GROUPS,
     SUPPORTED,
     level_of,
@@ -66,6 +68,8 @@ def _level_in_use(proposed: ProposedState, name: str) -> int:
     """
     image, setting = proposed.image, dead_letters.TOPIC_SETTING
     level = level_of(image, name)
+    if name == REPLICATION:
+        return level if what_uses_async_brokers(proposed) else 0
     if (name, level) != (SHARE_GROUPS, dead_letters.SHARE_VERSION):
         return level
     topics = (configs_of(image, g, [setting]).get(setting) for g in groups_with_configs(image))
@@ -80,7 +84,8 @@ def settle(
     for name in SUPPORTED:
         level = level_of(proposed.image, name)
         if level > 0:
-            least = min((each.get(name, level) for each in known.values()), default=level)
+            nodes = [*known.values(), *(controllers.values() if name in OF_CONTROLLERS else ())]
+            least = min((each.get(name, 0) for each in nodes if each is not None), default=level)
             if least < level and _level_in_use(proposed, name) <= least:
                 records.append(FeatureRecord(name, least))
             continue
@@ -170,6 +175,9 @@ def _refusal(
         state = proposed.image.extension
         if asked.kind != UNSAFE_DOWNGRADE and state is not None and (lost := state.contents()):
             return f"{lost} would be deleted: only an unsafe downgrade (--unsafe) does that."
+    is_lowered = asked.level < current
+    if asked.name == REPLICATION and is_lowered and (user := what_uses_async_brokers(proposed)):
+        return f"{user} needs it: first remove async.brokers there."
     if asked.level > current and asked.kind != UPGRADE:
         return "That is above its current level: ask for an upgrade."
     return ""

@@ -171,7 +171,7 @@ def _growable(
         wanted = defaults.wanted_replicas(name, len(staying)) if is_internal else usual
         for number, p in enumerate(topic.partitions):
             if (
-                len(p.isr) == len(p.replicas) < wanted
+                len(p.keeping_up) == len(p.replicas) < wanted
                 and not p.reassigning
                 and staying.issuperset(p.replicas)
                 and any(broker not in p.replicas for broker in receivers)

@@ -104,10 +104,10 @@ class Handovers:
                 proposed.eligible_for(key),
                 min_isr=min_isr,
                 prefer=_successor(proposed, key, old, handicaps),
-                reason=_why(old, handicaps),
+                reason=_why(proposed, key, handicaps),
             )
             if change is None or change.leader == broker:
-                is_there = old.preferred_leader in old.isr
+                is_there = proposed.preferred_leader(key) in old.isr
                 again = replace(
                     old, reason=Reason.CALLED_OFF if is_there else Reason.PREFERRED_IS_GONE_AGAIN
                 )
@@ -121,7 +121,7 @@ def _awaits_successor(proposed: ProposedState, key: PartitionKey, handicaps: Han
     """Whether the leader has to go, and only missing records keep a follower from taking over."""
     old = proposed.partition(key)
     return (
-        _why(old, handicaps) is not Reason.PREFERRED
+        _why(proposed, key, handicaps) is not Reason.PREFERRED
         and _successor(proposed, key, old, handicaps) == old.leader
         and _successor(proposed, key, old, replace(handicaps, missing={})) != old.leader
     )
@@ -136,19 +136,26 @@ def _successor(
     complete = [r for r in in_sync if (key, r) not in handicaps.missing]
     if not complete:
         return old.leader
-    best = handicaps.best(key, complete)
-    for replica in (old.preferred_leader, old.leader):
-        if replica in complete and handicaps.impairment(replica) == handicaps.impairment(best):
+    async_brokers = proposed.async_brokers(key[0])
+    best = handicaps.best(key, complete, async_brokers)
+    least = handicaps.impairment(best, async_brokers)
+    for replica in (old.preferred_leader(async_brokers), old.leader):
+        if replica in complete and handicaps.impairment(replica, async_brokers) == least:
             return replica
     return best
 
 
-def _why(old: PartitionState, handicaps: Handicaps) -> Reason:
+def _why(proposed: ProposedState, key: PartitionKey, handicaps: Handicaps) -> Reason:
+    old = proposed.partition(key)
     if old.leader in handicaps.full:
         return Reason.LEADER_IS_FULL
     if old.leader in handicaps.slow:
         return Reason.LEADER_IS_SLOW
-    return Reason.LEADER_MOVES_AWAY if old.leader in old.removing else Reason.PREFERRED
+    if old.leader in old.removing:
+        return Reason.LEADER_MOVES_AWAY
+    async_brokers = proposed.async_brokers(key[0])
+    is_stand_in = old.leader in async_brokers and not async_brokers.issuperset(old.target)
+    return Reason.LEADER_IS_ASYNC if is_stand_in else Reason.PREFERRED
 
 
 def wire(found: Iterable[tuple[PartitionKey, int]]) -> tuple[m.HandOver, ...]:

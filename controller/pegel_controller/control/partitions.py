@@ -35,6 +35,7 @@ def change_to(
     """
     assert new.leader == NO_LEADER or new.leader in new.isr
     assert not set(new.isr) & set(new.elr)
+    assert not set(new.isr) & set(new.async_replicas)
     assert set(new.isr) <= set(new.replicas)
     assert set(new.elr) <= set(new.replicas)
     assert last_holders(new) or not last_holders(old), "nobody could ever be elected safely again"
@@ -64,6 +65,7 @@ def change_to(
         original=original,
         stand_ins=stand_ins,
         is_last_known_empty=new.is_last_known_empty and bool(new.last_known_elr),
+        async_replicas=tuple(r for r in new.replicas if r in new.async_replicas),
     )
 
 
@@ -89,6 +91,7 @@ def election_inputs(state: PartitionState) -> tuple[object, ...]:
         state.adding,
         state.original,
         state.is_last_known_empty,
+        state.async_replicas,
     )
 
 
@@ -114,6 +117,7 @@ def copy_change(
         leader_recovery_state=other.leader_recovery_state,
         reason=other.reason,
         is_last_known_empty=other.is_last_known_empty,
+        async_replicas=other.async_replicas,
     )
 
 
@@ -149,6 +153,7 @@ def next_partition(
     prefer: int = NO_LEADER,
     reason: str = "",
     recovery_state: int | None = None,
+    async_replicas: tuple[int, ...] | None = None,
 ) -> PartitionChangeRecord | None:
     """Return the partition change that results if the ISR becomes ``isr``, or None.
 
@@ -158,6 +163,7 @@ def next_partition(
         prefer: the requested leader, which is elected if it is in the ISR, or in the ELR while the
             ISR is empty. Otherwise the current leader is kept if possible.
         ranking: the order of candidates for an unclean election, if their log ends are known.
+        async_replicas: the followers outside the ISR that keep up, if the leader has named them.
     """
     # These replicas have every committed record.
     trusted = tuple(
@@ -189,7 +195,14 @@ def next_partition(
     was_empty = old.is_last_known_empty
     is_empty = (emptied and known == (lost,)) or (was_empty and known == old.last_known_elr)
     before = (old.isr, old.leader, old.elr, old.last_known_elr, old.leader_recovery_state)
-    if (isr, leader, elr, known, recovery) == before and is_empty == was_empty:
+    following = old.async_replicas if async_replicas is None else async_replicas
+    if unsafe or leader == NO_LEADER:
+        following = ()
+    elif following:
+        staying = set(filter(eligible, following)).difference(isr, (lost,))
+        following = tuple(r for r in old.replicas if r in staying)
+    is_same = is_empty == was_empty and following == old.async_replicas
+    if (isr, leader, elr, known, recovery) == before and is_same:
         return None
     new = PartitionState(
         replicas=old.replicas,
@@ -206,6 +219,7 @@ def next_partition(
         original=old.original,
         stand_ins=old.stand_ins,
         is_last_known_empty=is_empty,
+        async_replicas=following,
     )
     return change_to(topic_id, number, old, new)
 

@@ -5,32 +5,38 @@ from collections.abc import Mapping, Sequence
 from itertools import chain, cycle, islice
 from random import Random
 
-from pegel_controller.metadata.image import BrokerState
+from pegel_controller.metadata.image import BrokerState, first_choice
 
 
 def place(
-    brokers: Sequence[BrokerState], partitions: int, replication_factor: int, random: Random
+    brokers: Sequence[BrokerState],
+    partitions: int,
+    replication_factor: int,
+    random: Random,
+    async_brokers: frozenset[int] = frozenset(),
 ) -> list[tuple[int, ...]]:
     """Return each partition's replicas, preferred leader first. Only eligible brokers lead.
 
-    Brokers that are fenced or shutting down are the last choice for the other replicas.
+    Brokers that are fenced or shutting down are the last choice for the other replicas. The
+    ``async_brokers`` lead only if no other broker is live.
     """
     live = _interleave([b for b in brokers if b.eligible], random)
     fenced = _interleave([b for b in brokers if not b.eligible], random)
     assert live
     assert replication_factor <= len(live) + len(fenced)
-    start = random.randrange(len(live))
+    leaders = [b for b in live if b.node_id not in async_brokers] or live
+    start = random.randrange(len(leaders))
     placed = []
     # A list of replicas depends only on its leader and on ``shift`` (below), so the lists repeat.
-    period = len(live) * max(1, len(live) - 1)
+    period = len(leaders) * max(1, len(live) - 1)
     for partition in range(min(partitions, period)):
         # ``shift`` rotates the candidates for followers, so that the partitions of one leader do
         # not all get the same followers.
-        shift, position = divmod(partition, len(live))
-        first = (start + position) % len(live)
+        shift, position = divmod(partition, len(leaders))
+        first = live.index(leaders[(start + position) % len(leaders)])
         others = live[first + 1 :] + live[:first]
-        others = others[shift:] + others[:shift] + fenced
-        placed.append(_choose(live[first], others, replication_factor))
+        others = others[shift:] + others[:shift]
+        placed.append(_choose(live[first], others + fenced, replication_factor, async_brokers))
     return list(islice(cycle(placed), partitions))
 
 
@@ -47,6 +53,7 @@ def place_within(
     partitions: int,
     replication_factor: int,
     room: Mapping[int, int],
+    async_brokers: frozenset[int] = frozenset(),
 ) -> list[tuple[int, ...]] | None:
     """Like ``place``, but no broker gets more than its ``room``. None if the replicas do not fit.
 
@@ -76,7 +83,17 @@ def place_within(
                 return None
             racks = {b.rack for b in chosen} - {None}
             counts = holds if chosen else leads
-            best = min(able, key=lambda b: (b.rack in racks, not b.eligible, counts[b.node_id]))
+            ids = [b.node_id for b in chosen]
+            avoided = _avoided(ids, replication_factor, async_brokers)
+            best = min(
+                able,
+                key=lambda b: (
+                    b.node_id in avoided,
+                    b.rack in racks,
+                    not b.eligible,
+                    counts[b.node_id],
+                ),
+            )
             scarce_max -= free[best.node_id] < left
             live_max -= best.eligible
             chosen.append(best)
@@ -89,17 +106,33 @@ def place_within(
     return placed
 
 
-def _choose(first: BrokerState, others: Sequence[BrokerState], count: int) -> tuple[int, ...]:
+def _choose(
+    first: BrokerState, others: Sequence[BrokerState], count: int, async_brokers: frozenset[int]
+) -> tuple[int, ...]:
     chosen, racks, left = [first.node_id], {first.rack}, []
     for broker in others:
         if len(chosen) == count:
             return tuple(chosen)
-        if broker.rack is None or broker.rack not in racks:
+        is_new_rack = broker.rack is None or broker.rack not in racks
+        if is_new_rack and broker.node_id not in _avoided(chosen, count, async_brokers):
             chosen.append(broker.node_id)
             racks.add(broker.rack)
         else:
             left.append(broker.node_id)
-    return tuple((chosen + left)[:count])
+    while len(chosen) < count:
+        chosen.append(first_choice(left, _avoided(chosen, count, async_brokers)))
+        left.remove(chosen[-1])
+    return tuple(chosen)
+
+
+def _avoided(chosen: Sequence[int], count: int, async_brokers: frozenset[int]) -> frozenset[int]:
+    """Return the brokers that should not get the next of a partition's ``count`` replicas.
+
+    Writes wait for two replicas, so the leader and one follower should not be asynchronous. With
+    two replicas in all, a copy at the other site matters more.
+    """
+    has_room = len(chosen) > 0 and len(async_brokers.intersection(chosen)) < max(count - 2, 1)
+    return frozenset() if has_room else async_brokers
 
 
 def _interleave(brokers: Sequence[BrokerState], random: Random) -> list[BrokerState]:

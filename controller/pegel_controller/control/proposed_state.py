@@ -2,10 +2,11 @@
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import cache
 from uuid import UUID
 
 from pegel.monitoring.reasons import Reason
-from pegel_controller.config import Value, is_synced_topic, topic_value, value_now
+from pegel_controller.config import Value, async_brokers_of, is_synced_topic, topic_value, value_now
 from pegel_controller.control.partitions import copy_change, election_inputs, next_partition
 from pegel_controller.control.successors import NO_HANDICAPS, Handicaps
 from pegel_controller.metadata.image import (
@@ -219,6 +220,13 @@ class ProposedState:
         assert isinstance(min_isr, int)
         return min_isr, bool(unclean)
 
+    def async_brokers(self, topic_id: UUID) -> frozenset[int]:
+        """Return the brokers that lead the topic's partitions only if no other can."""
+        return async_brokers_of(self._image, self._image.topics_by_id[topic_id].name, self.static)
+
+    def preferred_leader(self, key: PartitionKey) -> int:
+        return self.partition(key).preferred_leader(self.async_brokers(key[0]))
+
     def syncs_each_write(self, topic_id: UUID) -> bool:
         """Whether the topic's replicas may prove that a power cut has cost them nothing."""
         name = self._image.topics_by_id[topic_id].name
@@ -256,7 +264,7 @@ class ProposedState:
         """
         changes: list[Record] = []
         cause = _Cause(self, reason, lost=broker if lost else NO_LEADER, emptied=emptied)
-        held = self._partitions_of.get(broker, {})
+        held, async_brokers = self._partitions_of.get(broker, {}), cache(self.async_brokers)
         # Other ineligible brokers are removed from these ISRs at the same time, even if
         # ``DeferredChanges`` has not processed those brokers yet.
         stay = {b for b, state in self.brokers.items() if state.eligible and b != broker}
@@ -265,15 +273,15 @@ class ProposedState:
                 continue
             old = self.partition(key)
             if not (
-                broker in old.isr
+                broker in old.keeping_up
                 or (lost and broker in old.elr)
                 or (emptied and broker in old.last_known_elr)
             ):
                 continue
             isr = tuple([r for r in old.isr if r in stay])
             prefer = NO_LEADER
-            if old.leader == broker and handicaps:
-                prefer = handicaps.best(key, self.successors(key))
+            if old.leader == broker and (handicaps or async_brokers(key[0])):
+                prefer = handicaps.best(key, self.successors(key), async_brokers(key[0]))
             change = cause.change(key, old, isr, prefer)
             if change is not None:
                 changes.append(_with_who_is_needed(change) if lost else change)

@@ -58,7 +58,7 @@ def _slot(
     Nothing is moved unless all replicas are in sync, because the move could not finish otherwise.
     """
     brokers = proposed.brokers
-    if state.reassigning or not all(r in state.isr and r in brokers for r in state.replicas):
+    if state.reassigning or not all(r in state.keeping_up and r in brokers for r in state.replicas):
         return None
     racks = {brokers[replica].rack for replica in state.replicas}
     able = tuple(

@@ -64,7 +64,7 @@ class Shutdowns:
         for key in led:
             old, eligible = proposed.partition(key), proposed.eligible_for(key)
             staying = [r for r in proposed.successors(key) if r in old.isr and r not in stopping]
-            best = handicaps.best(key, staying)
+            best = handicaps.best(key, staying, proposed.async_brokers(key[0]))
             if best == NO_LEADER or (key, best) in handicaps.missing:
                 continue
             min_isr, _ = proposed.policy(key[0])

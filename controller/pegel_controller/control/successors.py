@@ -42,22 +42,26 @@ class Handicaps:
         """The brokers that should lead a partition only if no other replica can."""
         return self.full | self.slow
 
-    def impairment(self, broker: int) -> int:
+    def impairment(self, broker: int, async_brokers: frozenset[int]) -> int:
         """Return how impaired the broker is; lower is better.
 
         A full disk ranks worse than slowness, because a slow leader still accepts writes, but a
-        leader with a full disk does not.
+        leader with a full disk does not. The topic's ``async_brokers`` rank in between.
         """
-        return 2 if broker in self.full else int(broker in self.slow)
+        if broker in self.full:
+            return 3
+        return 2 if broker in async_brokers else int(broker in self.slow)
 
-    def best(self, key: tuple[UUID, int], candidates: Iterable[int]) -> int:
+    def best(
+        self, key: tuple[UUID, int], candidates: Iterable[int], async_brokers: frozenset[int]
+    ) -> int:
         """Return the first candidate with the smallest handicap, or ``NO_LEADER``."""
 
         def handicap(broker: int) -> tuple[int, int, bool, bool]:
             replica = key, broker
             return (
                 self.missing.get(replica, 0),
-                self.impairment(broker),
+                self.impairment(broker, async_brokers),
                 replica in self.loading,
                 broker in self.restarted,
             )

@@ -11,9 +11,11 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime.scheduling.steps import Steps
 from pegel_controller.config import (
     InvalidConfigError,
+    async_brokers_with,
     validate_topic_configs,
 )
 from pegel_controller.config.topic_keys import FENCING_LOCK
+from pegel_controller.control.async_brokers import why_not_created
 from pegel_controller.control.defaults import Defaults
 from pegel_controller.control.drafts import Draft
 from pegel_controller.control.options import ControllerOptions
@@ -21,7 +23,7 @@ from pegel_controller.control.placement import fits, place, place_within
 from pegel_controller.control.proposed_state import ProposedState
 from pegel_controller.metadata.extension import SHARED_STATE
 from pegel_controller.metadata.features import level_of
-from pegel_controller.metadata.image import RESOURCE_TOPIC, MetadataImage, TopicState
+from pegel_controller.metadata.image import RESOURCE_TOPIC, MetadataImage, TopicState, first_choice
 from pegel_controller.metadata.records import (
     ConfigRecord,
     PartitionRecord,
@@ -193,11 +195,14 @@ def plan_topic(
     except InvalidConfigError as error:
         raise TopicError(ErrorCode.INVALID_CONFIG, str(error)) from None
     check_fencing(proposed, configs)
-    defaults = Defaults.of(proposed)
+    defaults, given = Defaults.of(proposed), list(configs)
+    async_brokers = async_brokers_with(proposed.image, configs, proposed.static)
     if topic.assignments:
         placed = _manual(proposed, topic)
     else:
-        placed = _automatic(proposed, topic, defaults, room, planned, random, options)
+        placed = _automatic(
+            proposed, topic, defaults, room, planned, random, options, async_brokers
+        )
     if len(placed) > room:
         message = f"This request has room for only {room} partitions: create fewer at a time"
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)
@@ -211,7 +216,9 @@ def plan_topic(
     records += [
         ConfigRecord(RESOURCE_TOPIC, topic.name, key, configs[key]) for key in sorted(configs)
     ]
-    records += new_partitions(proposed, topic_id, 0, placed)
+    records += new_partitions(proposed, topic_id, 0, placed, async_brokers)
+    if why := why_not_created(proposed, topic.name, given, records):
+        raise TopicError(ErrorCode.INVALID_CONFIG, why)
     return topic_id, len(placed), len(placed[0]), records
 
 
@@ -223,6 +230,7 @@ def _automatic(
     planned: Mapping[int, int],
     random: Random,
     options: ControllerOptions,
+    async_brokers: frozenset[int],
 ) -> list[tuple[int, ...]]:
     count, factor = topic.num_partitions, topic.replication_factor
     if count != -1 and count <= 0:
@@ -239,11 +247,16 @@ def _automatic(
     if count > options.partitions_per_topic_max:
         message = f"A topic may have at most {options.partitions_per_topic_max} partitions."
         raise TopicError(ErrorCode.INVALID_PARTITIONS, message)
-    return place_checked(proposed, count, factor, planned, random)
+    return place_checked(proposed, count, factor, planned, random, async_brokers)
 
 
 def place_checked(
-    proposed: ProposedState, count: int, factor: int, planned: Mapping[int, int], random: Random
+    proposed: ProposedState,
+    count: int,
+    factor: int,
+    planned: Mapping[int, int],
+    random: Random,
+    async_brokers: frozenset[int],
 ) -> list[tuple[int, ...]]:
     """Place the replicas within the brokers' bounds, if they fit there; see ``check_room``."""
     brokers = [proposed.brokers[node_id] for node_id in proposed.members]
@@ -256,8 +269,10 @@ def place_checked(
     if not any(b.eligible for b in brokers):
         message = prefix + "no broker is live."
         raise TopicError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
-    placed, room = place(brokers, count, factor, random), proposed.room(planned)
-    return placed if fits(placed, room) else place_within(brokers, count, factor, room) or placed
+    placed, room = place(brokers, count, factor, random, async_brokers), proposed.room(planned)
+    if fits(placed, room):
+        return placed
+    return place_within(brokers, count, factor, room, async_brokers) or placed
 
 
 def check_replicas(proposed: ProposedState, replicas: tuple[int, ...], factor: int) -> None:
@@ -302,16 +317,22 @@ def _manual(proposed: ProposedState, topic: CreatableTopic) -> list[tuple[int, .
 
 
 def new_partitions(
-    proposed: ProposedState, topic_id: UUID, first: int, placed: list[tuple[int, ...]]
+    proposed: ProposedState,
+    topic_id: UUID,
+    first: int,
+    placed: list[tuple[int, ...]],
+    async_brokers: frozenset[int],
 ) -> list[Record]:
     """Return the records of new partitions.
 
-    Only eligible replicas start in the ISR, and the first of them leads.
+    Only eligible replicas start in the ISR, and the first of them leads. One of the
+    ``async_brokers`` leads only if no other can.
     """
     eligible = {b for b in proposed.image.brokers if proposed.eligible(b)}
     in_sync = {replicas: tuple(r for r in replicas if r in eligible) for replicas in set(placed)}
+    leaders = {replicas: first_choice(isr, async_brokers) for replicas, isr in in_sync.items()}
     return [
-        PartitionRecord(topic_id, number, replicas, in_sync[replicas], in_sync[replicas][0])
+        PartitionRecord(topic_id, number, replicas, in_sync[replicas], leaders[replicas])
         for number, replicas in enumerate(placed, first)
     ]
 
@@ -348,11 +369,11 @@ def plan_growth(
     if added > room:
         message = f"This request has room for only {room} partitions: create fewer at a time"
         raise TopicError(ErrorCode.POLICY_VIOLATION, message)
-    factor = len(state.partitions[0].target)
+    factor, async_brokers = len(state.partitions[0].target), proposed.async_brokers(state.topic_id)
     if topic.assignments is None:
         if proposed.image.configs.get((RESOURCE_TOPIC, topic.name), {}).get(REPLICAS_NOTE):
             factor = min(factor, max(1, len(proposed.members)))  # The topic may be shrinking.
-        placed = place_checked(proposed, added, factor, planned, random)
+        placed = place_checked(proposed, added, factor, planned, random, async_brokers)
     else:
         if len(topic.assignments) != added:
             message = (
@@ -363,7 +384,7 @@ def plan_growth(
         placed = list(topic.assignments)
         for replicas in placed:
             check_replicas(proposed, replicas, factor)
-    return new_partitions(proposed, state.topic_id, have, placed)
+    return new_partitions(proposed, state.topic_id, have, placed, async_brokers)
 
 
 def plan_deletions(

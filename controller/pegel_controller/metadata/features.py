@@ -15,6 +15,8 @@ from pegel_controller.metadata.image import MetadataImage
 TRANSACTIONS = "transaction.version"
 GROUPS = "group.version"
 SHARE_GROUPS = "share.version"
+# Level 1 has replicas that writes do not wait for (async.brokers).
+REPLICATION = "replication.version"
 NOT_OFFERED = -1
 
 
@@ -29,15 +31,18 @@ SUPPORTED: Mapping[str, Levels] = {
     GROUPS: Levels(0, 1),
     SHARE_GROUPS: Levels(0, 2),
     SHARED_STATE: Levels(0, 1),
+    REPLICATION: Levels(0, 1),
 }
 
-# Features with records of their own in the metadata log, which every controller must know.
-OF_CONTROLLERS = frozenset({SHARED_STATE})
+# Features with records or fields of their own in the metadata log, which every controller must
+# know.
+OF_CONTROLLERS = frozenset({SHARED_STATE, REPLICATION})
 
 
-def extension_features(*, has_extension: bool) -> tuple[tuple[str, int], ...]:
-    """The feature of the metadata's extension and its highest level, if this node has it."""
-    return ((SHARED_STATE, SUPPORTED[SHARED_STATE].highest),) if has_extension else ()
+def metadata_features(*, has_extension: bool) -> tuple[tuple[str, int], ...]:
+    """The features in ``OF_CONTROLLERS`` that this node has, each with its highest level."""
+    names = (SHARED_STATE, REPLICATION) if has_extension else (REPLICATION,)
+    return tuple((name, SUPPORTED[name].highest) for name in names)
 
 
 def level_of(image: MetadataImage, feature: str) -> int:

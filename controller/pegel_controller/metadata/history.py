@@ -239,8 +239,8 @@ class History:
             leader=record.leader,
             old_leader=-1 if old is None else old.leader,
             leader_epoch=record.leader_epoch,
-            isr=record.isr,
-            old_isr=() if old is None else old.isr,
+            isr=record.isr + record.async_replicas,
+            old_isr=() if old is None else old.keeping_up,
             elr=record.elr,
             replicas=record.replicas or (() if old is None else old.replicas),
             election="" if old is None else election_type(old, record) or "",
@@ -362,6 +362,7 @@ def _is_silent(old: PartitionState, record: r.PartitionChangeRecord) -> bool:
     return (
         new == (old.leader_epoch, old.isr, old.elr, old.last_known_elr)
         and record.leader_recovery_state == old.leader_recovery_state
+        and record.async_replicas == old.async_replicas
         and not record.replicas
     )
 

@@ -1,6 +1,6 @@
 """The immutable metadata image; `apply` returns a new one that shares everything unchanged."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from operator import attrgetter, is_
 from uuid import UUID
@@ -73,6 +73,9 @@ class PartitionState(Wire):
 
     `unproven_epoch`: the latest of these epochs whose leader gave no proof that it had synced all
     committed records; -1 if there is none.
+
+    `async_replicas`: followers that keep up, but that the leader does not wait for
+    (async.brokers). They are outside the ISR, so no election counts on them.
     """
 
     replicas: tuple[int, ...]
@@ -92,6 +95,12 @@ class PartitionState(Wire):
     unclean_epochs: tuple[int, ...] = ()
     unclean_times_ms: tuple[int, ...] = field(default=(), compare=False)
     unproven_epoch: int = -1
+    async_replicas: tuple[int, ...] = ()
+
+    @property
+    def keeping_up(self) -> tuple[int, ...]:
+        """The ISR and the asynchronous replicas. Clients and tools see all of these as in sync."""
+        return self.isr + self.async_replicas
 
     def last_epoch_before_loss_since(self, wall_ms: int) -> int | None:
         """Like ``last_epoch_before_loss``, for records that the log had at this time."""
@@ -108,9 +117,9 @@ class PartitionState(Wire):
             return None
         return epoch if len(later) == UNCLEAN_EPOCHS_MAX else later[0] - 1
 
-    @property
-    def preferred_leader(self) -> int:
-        return self.replicas[0]
+    def preferred_leader(self, async_brokers: frozenset[int]) -> int:
+        """The first replica of the target that is not on one of the topic's ``async_brokers``."""
+        return first_choice(self.target, async_brokers) if async_brokers else self.replicas[0]
 
     @property
     def reassigning(self) -> bool:
@@ -128,6 +137,11 @@ class PartitionState(Wire):
         A reassignment must not change how many replicas have to be in sync.
         """
         return len(self.original) or len(self.replicas)
+
+
+def first_choice(brokers: Sequence[int], avoided: frozenset[int]) -> int:
+    """The first of the brokers that is not ``avoided``, or else the very first."""
+    return next((broker for broker in brokers if broker not in avoided), brokers[0])
 
 
 def changed_partition(
@@ -160,6 +174,7 @@ def changed_partition(
         unclean_epochs=unclean_epochs,
         unclean_times_ms=unclean_times_ms,
         unproven_epoch=unproven_epoch,
+        async_replicas=r.async_replicas,
     )
 
 

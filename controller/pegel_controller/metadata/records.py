@@ -234,6 +234,7 @@ class PartitionChangeRecord(Record):
     detail: str = ""
     stand_ins: tuple[int, ...] = ()
     is_last_known_empty: bool = False
+    async_replicas: tuple[int, ...] = ()
 
 
 @_declare(23)

@@ -27,7 +27,7 @@ from pegel_controller.metadata import (
     decode_snapshot_and_history,
 )
 from pegel_controller.metadata.extension import SHARED_STATE
-from pegel_controller.metadata.features import extension_features, level_of
+from pegel_controller.metadata.features import level_of, metadata_features
 from pegel_controller.metadata.log_id import are_different, log_id_of, log_id_record, new_log_id
 from pegel_controller.metadata.quorum_recovery import (
     recovery_of,
@@ -145,7 +145,7 @@ class ControllerNode:
         self._recent: deque[tuple[int, int, MetadataImage]] = deque(maxlen=IMAGES_KEPT)
         self._addresses = ControllerAddresses(node_id, own, voters, known or {})
         self._metadata_extension = extension.metadata if extension else None
-        features = extension_features(has_extension=extension is not None)
+        features = metadata_features(has_extension=extension is not None)
         methods = {**m.METHODS, **(extension.methods if extension else {})}
         self.controller = Controller(
             Random(world.random.getrandbits(64)), options, extension.control if extension else None

@@ -11,6 +11,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime.clock import Clock
 from pegel.runtime.scheduling.timeouts import shielded
 from pegel.runtime.scheduling.turns import completed
+from pegel_controller.config import async_brokers_of
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.growth import shrinkable_topics
 from pegel_controller.control.options import ControllerResult
@@ -348,10 +349,11 @@ class ControllerRequests:
         )
 
     def _not_led_by_preferred(self, awaited: Sequence[tuple[str, int]]) -> set[tuple[str, int]]:
-        late = set()
+        late, image = set(), self._controller.committed
         for topic, number in awaited:
-            state = self._controller.committed.partition(topic, number)
-            if state is not None and state.leader != state.preferred_leader:
+            state = image.partition(topic, number)
+            async_brokers = async_brokers_of(image, topic, self._controller.options.static_configs)
+            if state is not None and state.leader != state.preferred_leader(async_brokers):
                 late.add((topic, number))
         return late
 

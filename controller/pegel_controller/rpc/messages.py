@@ -217,7 +217,10 @@ class IsrMember(Wire):
 
 @immutable
 class AlterPartitionItem(Wire):
-    """`detail`: what the leader knows about the cause, for people."""
+    """`detail`: what the leader knows about the cause, for people.
+
+    `async_replicas`: the followers outside the new ISR that keep up.
+    """
 
     topic_id: UUID
     partition: int
@@ -226,6 +229,7 @@ class AlterPartitionItem(Wire):
     new_isr: tuple[IsrMember, ...]
     leader_recovery_state: int = 0
     detail: str = ""
+    async_replicas: tuple[int, ...] = ()
 
 
 @immutable
@@ -245,6 +249,7 @@ class AlterPartitionResult(Wire):
     isr: tuple[int, ...] = ()
     leader_recovery_state: int = 0
     partition_epoch: int = -1
+    async_replicas: tuple[int, ...] = ()
 
 
 @immutable

@@ -3,7 +3,8 @@
 ``--seeds 1000`` runs seeds 0 to 999 on all cores and prints one line of figures. For a seed that
 fails, it prints which faults are needed and the command that repeats it. ``--seed 7`` runs one
 seed. From 4000000000 on, seeds have the default settings and many power cuts. From 6000000000 on,
-they only check that uneven sites recover. From 10000000000 on, every seed has wrong host names.
+they only check that uneven sites recover. From 7000000000 on, they have asynchronous brokers. From
+10000000000 on, every seed has wrong host names.
 """
 
 from __future__ import annotations

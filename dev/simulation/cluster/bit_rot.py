@@ -103,7 +103,7 @@ class BitRot:
         earlier = [flip.node_id for flip in self.flips if flip.key == key]
         return (
             state is not None
-            and len(state.isr) >= 3
+            and len(state.keeping_up) >= 3
             and log.high_watermark > log.log_start_offset
             and len({n, *earlier}) <= 2
             and earlier.count(n) < REPAIRS_MAX

@@ -101,7 +101,7 @@ def unhealthy(
                 return f"{name}-{number} has two replicas on one rack: {state.replicas}"
             if state.leader < 0:
                 return f"{name}-{number} has no leader (ISR {state.isr}, ELR {state.elr})"
-            if not wanted <= set(state.isr):
+            if not wanted <= set(state.keeping_up):
                 return f"{name}-{number} has the ISR {state.isr} of {state.replicas}"
     return _unequal(cluster) if but_for is None and quiet else None
 

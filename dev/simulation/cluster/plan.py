@@ -14,6 +14,7 @@ from dev.simulation.cluster.faults import FAULTS, Fault, later
 from dev.simulation.cluster.impairments import NoMajority, SlowBroker
 from dev.simulation.cluster.journal_faults import AimedPowerLoss
 from dev.simulation.cluster.name_faults import StaleName, SwappedAddresses
+from dev.simulation.cluster.semi_sync import draw_outages, draw_semi_sync
 from dev.simulation.cluster.site_faults import LostMajority, RackFailure
 
 FAULTS_FROM = 2.0  # by then, the cluster is up and its topics exist
@@ -44,6 +45,14 @@ def site_fault(seed: int) -> str | None:
 
 
 def draw_shape(seed: int) -> Shape:
+    shape = _draw_nodes(seed)
+    semi_sync = draw_semi_sync(seed, shape.nodes)
+    if semi_sync is None or not semi_sync.is_default:
+        return shape
+    return replace(shape, settings=shape.settings | semi_sync.setting)
+
+
+def _draw_nodes(seed: int) -> Shape:
     r = Random(f"{seed}-shape")
     is_caching = 0.3 <= r.random() < 0.65 and seed not in POWER_CUT_SEEDS
     shape = Shape(
@@ -83,6 +92,7 @@ def draw_faults(seed: int, cluster: Cluster) -> list[Fault]:
     faults += [*_draw_late(seed, cluster), *_draw_latest(seed, cluster)]
     faults += [*_draw_impairments(seed, cluster), *_draw_wrong_names(seed, cluster)]
     faults += _draw_power_cuts(seed, cluster)
+    faults += draw_outages(seed, cluster, FAULTS_FROM, FAULTS_FOR)
     return sorted(_with_site_fault(seed, cluster, faults), key=lambda fault: fault.at)
 
 

@@ -60,6 +60,7 @@ from dev.simulation.cluster.progress import (
     write_one,
 )
 from dev.simulation.cluster.recovery import RECOVERY_SEEDS, has_recovery, run_recovery
+from dev.simulation.cluster.semi_sync import draw_semi_sync, operate, slow_down, still_awaited
 from dev.simulation.cluster.site_faults import LostMajority
 from dev.simulation.cluster.starvation import has_starvation, run_starvation
 from dev.simulation.cluster.thresholds import small_thresholds
@@ -135,6 +136,9 @@ class _Run:
         self.cluster = cluster = Cluster(seed, shape, trace)
         for machine in cluster.nodes.values():
             machine.disk.habits = draw_habits(seed)
+        self.semi_sync = draw_semi_sync(seed, shape.nodes)
+        if self.semi_sync is not None:
+            slow_down(cluster, self.semi_sync)
         self.checker = Checker(cluster)
         cluster.look = self.checker.step
         self.observer = Observer(cluster)
@@ -204,6 +208,9 @@ class _Run:
             loop, client, r = cluster.client("work-1")
             tasks.append(loop.start(hold_files(cluster, r)))
             tasks.append(loop.start(recreate_topic(cluster, client, r)))
+        if self.semi_sync is not None:
+            loop, client, r = cluster.client("work-1")
+            tasks.append(loop.start(operate(cluster, client, self.semi_sync, r)))
         if self.rot is not None:
             self.rot.schedule()
         schedule(cluster, self.chosen)
@@ -361,6 +368,11 @@ class _Run:
         self.checker.look()
         if self.broken is None:
             self._become_healthy()
+            if self.semi_sync is not None:
+                # A broker that has failed repeatedly gets no partitions during its probation.
+                what = "asynchronous replicas do not step back"
+                self._gets_on(what, 2 * STABLE_AFTER, lambda: still_awaited(cluster))
+                self._become_healthy()
             compare_files(cluster)
             check_quiet(cluster, self.advance)
             if has_stall(cluster.seed):

@@ -9,6 +9,7 @@ from dev.simulation.cluster.cluster import Cluster
 from dev.simulation.cluster.machine import NodeMachine
 from dev.simulation.cluster.progress import readable_ends, readers_behind
 from dev.simulation.cluster.workload import FAST, MAIN
+from pegel_controller.config import async_brokers_of
 
 # Runs the cluster until the given simulated time.
 Advance = Callable[[float], None]
@@ -95,7 +96,9 @@ def _settled_leaders(cluster: Cluster) -> dict[str, int]:
         f"{name}-{number}": state.leader_epoch
         for name, topic in cluster.image().topics_by_name.items()
         for number, state in enumerate(topic.partitions)
-        if state.leader == state.preferred_leader and not state.reassigning
+        if state.leader
+        == state.preferred_leader(async_brokers_of(cluster.image(), name, cluster.shape.settings))
+        and not state.reassigning
     }
 
 

@@ -140,7 +140,10 @@ async def test_no_records_are_deleted_before_the_topics_settings_are_known() -> 
     caught_up = asyncio.Event()
     logs = SimpleNamespace(retention=lambda *_: looked.set())
     replicas = SimpleNamespace(
-        logs=logs, are_all_in_sync=None, topic_stats={}, repairs=SimpleNamespace(journal=None)
+        logs=logs,
+        tombstones=SimpleNamespace(may_expire=None),
+        topic_stats={},
+        repairs=SimpleNamespace(journal=None),
     )
     context: Any = SimpleNamespace(
         config=SimpleNamespace(number_at_start=lambda _key: 0),

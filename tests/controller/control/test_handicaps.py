@@ -16,4 +16,4 @@ def test_acknowledged_records_count_more_than_health():
         loading=frozenset({(KEY, 2), (OTHER, 1)}),
     )
     for candidates in permutations(range(1, 7), 2):
-        assert handicaps.best(KEY, candidates) == min(candidates)
+        assert handicaps.best(KEY, candidates, frozenset()) == min(candidates)

@@ -34,7 +34,7 @@ def test_replicas_of_a_lost_broker_are_rebuilt_evenly() -> None:
     assert all(2 not in p.replicas and len(p.isr) == 3 for p in partitions)
     found = loads(h)
     assert max(found.values()) - min(found.values()) <= 1, found
-    leaders = [p.preferred_leader for p in partitions]
+    leaders = [p.replicas[0] for p in partitions]
     counts = [leaders.count(b) for b in (1, 3, 4, 5)]
     assert max(counts) - min(counts) <= 3
 

@@ -58,7 +58,7 @@ def _always(_topic: str, _partition: int) -> bool:
 class Cleaner:
     """Compacts logs with the policy ``compact``.
 
-    ``all_in_sync(topic, partition)`` returns whether every replica is in the ISR. ``table_bytes``
+    ``all_in_sync(topic, partition)`` returns whether no replica lacks a tombstone. ``table_bytes``
     returns the current limit on the memory for keys, ``bytes_per_second`` returns the limit for
     reading and writing, and ``interval`` returns the seconds between two checks for work.
     ``topic_stats`` has the counters of each topic; topics without an entry are not counted.

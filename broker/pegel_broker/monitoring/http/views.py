@@ -133,7 +133,7 @@ def _refusing_acks_all(node: NodeComponents) -> int:
     for one in [] if node.replicas is None else node.replicas.unsorted():
         state = one.core.state
         if isinstance(state, Leader):
-            takes = accepted(len(state.isr), one.min_insync_replicas, state.replication_factor)
+            takes = accepted(state.keeping_up, one.min_insync_replicas, state.replication_factor)
             refusing += takes is Accepted.WITHOUT_ALL
     return refusing
 
@@ -148,7 +148,7 @@ def _out_of_sync(node: NodeComponents) -> int:
         return 0
     own = node.config.node_id
     return sum(
-        own in state.replicas and own not in state.isr and own not in state.adding
+        own in state.replicas and own not in state.keeping_up and own not in state.adding
         for topic in node.replicas.image.topics_by_name.values()
         for state in topic.partitions
         if state.leader >= 0
@@ -363,6 +363,7 @@ def _entry(replica: LocalReplica) -> Entry:
         return entry | {
             "role": "leader",
             "isr": list(state.isr),
+            **({"async_replicas": list(state.async_replicas)} if state.async_replicas else {}),
             "replicas": list(state.replicas),
             "follower_end_offsets": ends,
             "open_transactions": found.transactions,

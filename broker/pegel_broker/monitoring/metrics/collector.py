@@ -11,7 +11,6 @@ from __future__ import annotations
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from itertools import chain
 
 from pegel.metrics import Histogram, Metric, Point, Reading, read
 from pegel.monitoring.cut_links import cut_links
@@ -29,6 +28,7 @@ from pegel_broker.monitoring.metrics.process_stats import ProcessStats
 from pegel_broker.monitoring.metrics.reassignments import ReassignmentReadings
 from pegel_broker.monitoring.metrics.top_clients import TopClients
 from pegel_broker.network.listener import ClientListener
+from pegel_controller.config import async_brokers_of
 from pegel_controller.metadata import MetadataImage
 from pegel_controller.metadata.image import NO_LEADER
 from pegel_controller.node.node import ControllerNode
@@ -146,7 +146,8 @@ class NodeCollector:
         }
         yield by_label(d.controller_brokers, counts.items())
         if image is not self._image:  # images are immutable, so compute this once for each
-            self._image, self._image_facts = image, _image_facts(image, self._pause)
+            static = controller.controller.options.static_configs
+            self._image, self._image_facts = image, _image_facts(image, static, self._pause)
         total, offline, imbalance = self._image_facts
         yield one(d.controller_topics, len(image.topics_by_id))
         yield one(d.controller_partitions, total)
@@ -225,19 +226,22 @@ def _directories(
     yield by_label(d.dir_offline, offline)
 
 
-def _image_facts(image: MetadataImage, pause: Callable[[], None]) -> tuple[int, int, float]:
+def _image_facts(
+    image: MetadataImage, static: Mapping[str, str], pause: Callable[[], None]
+) -> tuple[int, int, float]:
     """Number of partitions, of those without a leader, and share not led by the preferred one.
 
     ``pause`` is called every ``IMAGE_SLICE`` partitions.
     """
-    found = list(chain.from_iterable(topic.partitions for topic in image.topics_by_id.values()))
-    offline = moved = 0
-    for begin in range(0, len(found), IMAGE_SLICE):
-        some = found[begin : begin + IMAGE_SLICE]
-        offline += sum([partition.leader == NO_LEADER for partition in some])
-        moved += sum([partition.leader != partition.preferred_leader for partition in some])
-        pause()
-    total = len(found)
+    total = offline = moved = 0
+    for name, topic in image.topics_by_name.items():
+        async_brokers = async_brokers_of(image, name, static)
+        for partition in topic.partitions:
+            if total % IMAGE_SLICE == 0:
+                pause()
+            total += 1
+            offline += partition.leader == NO_LEADER
+            moved += partition.leader != partition.preferred_leader(async_brokers)
     return total, offline, moved / total if total else 0.0
 
 

@@ -517,7 +517,7 @@ def local_watermarks(replica: LocalReplica | None) -> Watermarks | None:
     """
     if replica is None or replica.log.offline is not None:
         return None
-    in_sync = isinstance(replica.core.state, Follower) and replica.in_sync
+    in_sync = isinstance(replica.core.state, Follower) and replica.keeps_up
     if not in_sync and not replica.core.has_current_high_watermark:
         return None
     return Watermarks(replica.log.log_start_offset, replica.core.high_watermark)

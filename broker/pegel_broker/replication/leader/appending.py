@@ -186,11 +186,12 @@ class Appender:
             return PartitionProduceResult(
                 ErrorCode.NOT_LEADER_OR_FOLLOWER, leader_id=leader_id, leader_epoch=leader_epoch
             )
-        if acks == ACKS_ALL and not replica.core.has_enough_in_sync(replica.min_insync_replicas):
+        if acks == ACKS_ALL and not replica.core.accepts_acks_all(replica.min_insync_replicas):
             assert isinstance(state, Leader)
             return PartitionProduceResult(
                 ErrorCode.NOT_ENOUGH_REPLICAS,
-                message=f"{replica.name} has only the in-sync replicas {list(state.isr)}, but "
+                message=f"{replica.name} has only the in-sync replicas "
+                f"{list(state.isr + state.async_replicas)}, but "
                 f"min.insync.replicas is {replica.min_insync_replicas}",
             )
         return None

@@ -18,6 +18,7 @@ from pegel_broker.log.results import ReadResult
 from pegel_broker.log.state import LogState
 from pegel_broker.replication.leader.authority import Authority
 from pegel_broker.replication.leader.delete_records import RecordDeletion
+from pegel_broker.replication.leader.read_replica import choose_read_replica
 from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
 from pegel_broker.replication.partition.follower_links import NO_ROOM_BYTES
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
@@ -263,7 +264,7 @@ class ConsumerReader(FetchReader):
         if (
             not leads
             and item.fetch_offset >= limit
-            and not (replica.in_sync and (plan.may_stay_on_former_leader or not core.has_led))
+            and not (replica.keeps_up and (plan.may_stay_on_former_leader or not core.has_led))
         ):
             # This follower would learn of new records late. If it is out of sync, the leader even
             # commits records without it, and it may never get them.
@@ -288,8 +289,12 @@ class ConsumerReader(FetchReader):
         if self._diverges(item, log.state, result):
             return result
         if plan.rack and leads:
-            result.preferred_read_replica = _preferred_replica(
-                self._context.metadata, replica, plan.rack, item.fetch_offset
+            result.preferred_read_replica = choose_read_replica(
+                core,
+                self._context.metadata.image.brokers,
+                plan.rack,
+                plan.reader,
+                item.fetch_offset,
             )
             if result.preferred_read_replica >= 0:
                 replica.on_consumer_redirected()
@@ -387,7 +392,7 @@ class FollowerReader(FetchReader):
             return
         if item.stored_offset > core.high_watermark:
             replica.advance()
-        if not in_sync:
+        if not in_sync and core.is_out_of_sync(plan.replica_id):
             context.isr.consider(replica)
         if replica.delayed_delete_records:
             context.record_deletion.on_progress(replica)
@@ -442,24 +447,3 @@ async def collect(results: Numbered, pending: Pending) -> Numbered:
         else:
             results[number].take(found)
     return results
-
-
-def _preferred_replica(
-    metadata: MetadataCache, replica: LocalReplica, rack: str, fetch_offset: int
-) -> int:
-    """Return an in-sync follower in ``rack`` that has ``fetch_offset``, or -1 (KIP-392)."""
-    state, brokers = replica.core.state, metadata.image.brokers
-    own = brokers.get(metadata.node_id)
-    if not isinstance(state, Leader) or (own is not None and own.rack == rack):
-        return -1
-    for replica_id in state.isr:
-        broker, progress = brokers.get(replica_id), state.followers.get(replica_id)
-        if (
-            broker is not None
-            and progress is not None
-            and broker.rack == rack
-            and not broker.fenced
-            and progress.log_start_offset <= fetch_offset <= progress.log_end_offset
-        ):
-            return replica_id
-    return -1

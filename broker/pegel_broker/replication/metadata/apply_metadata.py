@@ -220,6 +220,7 @@ class MetadataApplier:
         stats = self._partitions.topic_stats.setdefault(topic, TopicStats(topic))
         replica = LocalReplica(core, log, topic_id, self._purgatory, stats, self._on_log_offline)
         replica.min_insync_replicas = metadata.min_insync_replicas(topic)
+        core.async_brokers = metadata.async_brokers(topic)
         replica.set_throttled(node_id, *throttled_by_role(values))
         log.listen(replica)
         self._partitions.add(replica)

@@ -7,6 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 
 from pegel_broker.replication.follower.fetchers import ReplicaFetchers
+from pegel_broker.replication.partition.alter_partition import AlterPartitionManager
 from pegel_broker.replication.partition.metadata_cache import TRANSACTION_LOGS, MetadataCache
 from pegel_broker.replication.partition.replica import LocalReplica
 from pegel_broker.replication.partition.replicas import LocalReplicas
@@ -29,11 +30,14 @@ class TopicConfigs:
         partitions: LocalReplicas,
         fetchers: ReplicaFetchers,
         leader_limit: RateLimit,
+        isr: AlterPartitionManager,
     ) -> None:
         self._metadata = metadata
         self._partitions = partitions
         self._fetchers = fetchers
         self._leader_limit = leader_limit
+        self._isr = isr
+        self._features = metadata.image.features  # as of the latest delta
 
     def apply_minimums(self, delta: MetadataDelta) -> None:
         """Apply only ``min.insync.replicas``. Call this before applying the new partition states.
@@ -57,6 +61,20 @@ class TopicConfigs:
             self._set_limits()
         for topic, replicas in groupby(self._concerned(delta), _TOPIC):
             self._configure(topic, replicas)
+        self._apply_async_brokers(delta)
+
+    def _apply_async_brokers(self, delta: MetadataDelta) -> None:
+        """Apply ``async.brokers``, whose effect also depends on a feature and on the minimum."""
+        before, self._features = self._features, self._metadata.image.features
+        concerned = (
+            self._concerned(delta) if before == self._features else self._partitions.sorted()
+        )
+        for topic, replicas in groupby(concerned, _TOPIC):
+            named = self._metadata.async_brokers(topic)
+            for replica in replicas:
+                if named or replica.core.async_brokers:
+                    replica.core.async_brokers = named
+                    self._isr.consider(replica)
 
     def _concerned(self, delta: MetadataDelta) -> list[LocalReplica]:
         if _concerns_brokers(delta):

@@ -34,7 +34,7 @@ class ReplicaRoles:
         changes themselves.
         """
         core, log = replica.core, replica.log
-        before, throttled, was_in_sync = core.state, replica.throttled, replica.in_sync
+        before, throttled, kept_up = core.state, replica.throttled, replica.keeps_up
         replica.set_membership(core.node_id, metadata)
         log.set_in_sync(replica.in_sync and not replica.is_withdrawn)
         now = self._clock.monotonic()
@@ -42,7 +42,7 @@ class ReplicaRoles:
             self._on_role_changed(replica, before, in_bulk)
         elif throttled != replica.throttled:
             self._fetchers.reassign(replica)
-        if was_in_sync and not replica.in_sync:
+        if kept_up and not replica.keeps_up:
             replica.wake_readers()
         replica.advance()
         if isinstance(core.state, Leader):

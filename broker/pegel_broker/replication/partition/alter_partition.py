@@ -14,6 +14,7 @@ from pegel.runtime import Clock
 from pegel.runtime.logging.log_events import Event
 from pegel.runtime.scheduling.ticks import TICK, next_tick
 from pegel.runtime.scheduling.timeouts import end_tasks
+from pegel_broker.replication.partition.async_replicas import describe_steps
 from pegel_broker.replication.partition.follower_links import FollowerLinks
 from pegel_broker.replication.partition.metadata_cache import MetadataCache
 from pegel_broker.replication.partition.pace import ReplicaPace
@@ -150,7 +151,9 @@ class AlterPartitionManager:
         if known is None or known.leader != self._metadata.node_id:
             return
         troubled = chain(self._gone, links.silent, links.full, links.slow, links.stalled)
-        if any(broker in known.isr for broker in troubled):
+        if any(broker in known.isr for broker in troubled) or any(
+            broker in links.silent or broker in links.full for broker in known.async_replicas
+        ):
             self.consider(replica)
 
     def watch_lag(self, replica: LocalReplica) -> None:
@@ -192,6 +195,7 @@ class AlterPartitionManager:
         self._look_at_links()
         now = self._clock.monotonic()
         self._look_for_stalls(now)
+        self._look_for_stuck(now)
         if self._links.silent or self._links.stalled:
             self.on_troubled_follower()
         self._kept_out -= self._gone
@@ -221,6 +225,13 @@ class AlterPartitionManager:
                 links.stalled.update(
                     replica.core.stalled_followers(since, replica.log.stored_offset)
                 )
+
+    def _look_for_stuck(self, now: float) -> None:
+        """Check the ISRs in which an asynchronous replica could replace a stuck follower."""
+        for replica in self._lagging:
+            core, end = replica.core, replica.log.log_end_offset
+            if core.async_brokers and core.stuck_followers(now, end, self._links):
+                self.consider(replica)
 
     def _check_lag(self) -> None:
         lagging, self._lagging = self._lagging, {}
@@ -317,15 +328,28 @@ class AlterPartitionManager:
             now,
             end,
             self._lag_time_max,
-            remove_ineligible=in_use,
+            remove_ineligible=in_use or bool(core.async_brokers or state.async_replicas),
             links=self._links,
             min_insync_replicas=replica.min_insync_replicas,
             is_awaited=replica.is_last_write_awaited,
         )
-        if wanted is None:
+        if not state.may_propose:
             return None
-        self._links.on_removed(set(state.isr) - set(wanted))
-        detail = core.describe_lag(now, end, wanted, self._links)
+        async_replicas = core.wanted_async_replicas(
+            now,
+            end,
+            self._lag_time_max,
+            wanted or state.isr,
+            self._links,
+            replica.min_insync_replicas,
+        )
+        if wanted is None and async_replicas == state.async_replicas:
+            return None
+        wanted = wanted or state.isr
+        staying = wanted + async_replicas
+        self._links.on_removed(set(state.isr + state.async_replicas) - set(staying))
+        steps = describe_steps(state.isr, state.async_replicas, wanted, async_replicas)
+        detail = ", ".join(filter(None, (core.describe_lag(now, end, staying, self._links), steps)))
         members = tuple(IsrMember(broker, epoch) for broker, epoch in core.propose(wanted))
         return replica, AlterPartitionItem(
             replica.topic_id,
@@ -334,13 +358,16 @@ class AlterPartitionManager:
             state.partition_epoch,
             members,
             detail=detail,
+            async_replicas=async_replicas,
         )
 
     def _apply_result(self, replica: LocalReplica, result: AlterPartitionResult) -> None:
         core = replica.core
         if not result.error:
             now = self._clock.monotonic()
-            core.on_isr_accepted(now, result.leader_epoch, result.partition_epoch, result.isr)
+            core.on_isr_accepted(
+                now, result.leader_epoch, result.partition_epoch, result.isr, result.async_replicas
+            )
             replica.advance()
             self.consider(replica)
             return

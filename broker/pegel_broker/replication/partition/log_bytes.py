@@ -9,7 +9,7 @@ from pegel_broker.replication.partition.replica import LocalReplica
 
 async def measure_log(replica: LocalReplica | None, offset: int) -> LogBytes | None:
     """Return None unless the replica is in sync and can be read."""
-    if replica is None or not replica.in_sync:
+    if replica is None or not replica.keeps_up:
         return None
     try:
         return LogBytes(replica.log.size_bytes, await replica.log.size_from(offset))

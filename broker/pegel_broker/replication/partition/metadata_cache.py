@@ -8,6 +8,7 @@ from dataclasses import replace
 from pegel_broker.log.config import BROKER_SETTINGS, LogConfig
 from pegel_controller.config import (
     Value,
+    async_brokers_of,
     effective_topic_config,
     is_synced_topic,
     value_now,
@@ -82,6 +83,10 @@ class MetadataCache:
         assert isinstance(found, int)
         return found
 
+    def async_brokers(self, topic: str) -> frozenset[int]:
+        """Return the brokers that the topic's writes should not wait for."""
+        return async_brokers_of(self.image, topic, self._static)
+
     def value_now(self, name: str) -> Value:
         """This node's current value of a broker config."""
         return value_now(self.image, self._static, name, broker_id=self.node_id)
@@ -91,8 +96,3 @@ class MetadataCache:
         value = self.value_now(name)
         assert isinstance(value, int)
         return value
-
-    def are_all_in_sync(self, topic: str, partition: int) -> bool:
-        """Whether every replica is in the ISR."""
-        state = self.image.partition(topic, partition)
-        return state is not None and len(state.isr) == len(state.replicas)

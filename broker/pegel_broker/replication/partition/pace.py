@@ -168,6 +168,9 @@ class ReplicaPace:
         leader, end = replica.core.state, replica.log.log_end_offset
         if not isinstance(leader, Leader) or not replica.is_last_write_awaited:
             return
+        for broker in leader.async_replicas:
+            # These hold nothing up, but it takes three brokers to tell which one is slow.
+            self._hold_ups.on_watched(now, broker)
         for broker in self._watched(replica, leader):
             self._hold_ups.on_watched(now, broker)
             if broker not in self._samples and UNKNOWN_END < self._end_at(replica, broker) < end:
@@ -177,7 +180,8 @@ class ReplicaPace:
         """Return the brokers to measure: the ISR, and slow followers that may have recovered."""
         watched = leader.isr
         for broker in self._links.slow:
-            if broker in leader.followers and broker not in leader.isr:
+            is_outside = broker not in leader.isr and broker not in leader.async_replicas
+            if broker in leader.followers and is_outside:
                 known = self._metadata.image.partition(*replica.key)
                 if known is not None and broker not in known.adding:
                     watched += (broker,)

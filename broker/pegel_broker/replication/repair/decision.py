@@ -99,7 +99,7 @@ def decide(now: Situation) -> tuple[Step, Obstacle | None]:
         has_source = is_leader_intact
     if obstacle is not None or not has_source:
         return Step.SERVE, obstacle
-    if now.node_id in state.isr and not can_be_spared and _may_be_spared_later(now):
+    if now.node_id in state.keeping_up and not can_be_spared and _may_be_spared_later(now):
         return Step.SERVE, Obstacle.NEEDED_FOR_WRITES
     return Step.WITHDRAW, None
 
@@ -118,7 +118,7 @@ def _must_return(now: Situation) -> bool:
     if not now.can_serve or now.node_id in state.isr:
         return False
     down = (set(state.replicas) - now.live) | (set(state.isr) - now.verdicts.keys())
-    return bool(down) and len(set(state.isr) - down) + 1 == now.needed
+    return bool(down) and len(set(state.keeping_up) - down - {now.node_id}) + 1 == now.needed
 
 
 def _staying(now: Situation) -> set[int]:

@@ -131,7 +131,11 @@ class ReplicaRepair:
             await self._withdraw(replica)
             return
         peers = self._peers = self._peers or PeerChecks(self._context.ask, *replica.key)
-        answers = await peers.ask([r for r in state.isr if r != node_id])
+        answers = await peers.ask([r for r in state.keeping_up if r != node_id])
+        have_all_answered = answers.keys() >= set(state.isr) - {node_id}
+        if not have_all_answered or state.isr == (node_id,):
+            # An asynchronous replica can step in only while another one leads.
+            answers = {r: answer for r, answer in answers.items() if r in state.isr}
         is_same = self._partition() is state and self._is_listed_offline() == was_withdrawn
         if not is_same or self.replica is not replica or replica.log.finding is None:
             return
@@ -139,7 +143,6 @@ class ReplicaRepair:
         self._has_waited |= obstacle is not None
         self._note_obstacle(replica, obstacle)
         # A replica that does not answer may be about to, so clients go on trying.
-        have_all_answered = answers.keys() >= set(state.isr) - {node_id}
         is_stuck = step is Step.SERVE and obstacle is not None and state.leader == node_id
         replica.log.state.is_damage_lasting = is_stuck and have_all_answered
         if step is Step.SERVE:
@@ -235,7 +238,7 @@ class ReplicaRepair:
         """Whether no copy is under way, or the copy is in sync and would survive a power cut."""
         if not self._context.old_files.of(self._key):
             return True
-        if not replica.in_sync:
+        if not replica.keeps_up:
             return False
         try:
             await replica.log.flush()

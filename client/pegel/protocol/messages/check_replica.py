@@ -35,3 +35,5 @@ class CheckReplicaResponse(Message):
     size_bytes: int = int64("0+")
     leader_epoch: int = int32("0+", -1)
     log_end_offset: int = int64("0+", -1)
+    # The replica has stored every record below this offset, and all of those are committed.
+    committed_offset: int = int64("0+", -1, tag=0)
