@@ -78,6 +78,14 @@ def deploy() -> None:
     help="A host that only votes, and stores no records. Two brokers and an arbiter survive the "
     "loss of any one of the three. [default: as before, or none]",
 )
+@click.option(
+    "--async",
+    "async_hosts",
+    multiple=True,
+    metavar="HOST",
+    help="A distant or slow host. It copies everything, but writes wait for it only while another "
+    "host is down (async.brokers in cluster.properties). [default: as before, or none]",
+)
 @_sync_option
 @_registry_option
 def plan(
@@ -89,6 +97,7 @@ def plan(
     sync: bool | None,
     registry: bool | None = None,
     arbiters: tuple[str, ...] = (),
+    async_hosts: tuple[str, ...] = (),
 ) -> None:
     """Write everything that HOSTS need: settings, certificates, users, service, firewall.
 
@@ -107,7 +116,7 @@ def plan(
     if package is not None and not package.exists():
         raise click.UsageError(f"--package: there is no {package}")
     with _told(output):
-        for host in *hosts, *arbiters:
+        for host in *hosts, *arbiters, *async_hosts:
             if host.endswith(".whl"):  # the shell has replaced a pattern by several names
                 raise click.UsageError(f"--package takes one wheel, but {host} is a second one")
             if parse_address(host, 1, example="a host's name, such as broker-1")[1] != 1:
@@ -121,6 +130,7 @@ def plan(
             sync=sync,
             registry=registry,
             arbiters=arbiters,
+            async_hosts=async_hosts,
         )
     for note in notes:
         click.echo(note, err=True)

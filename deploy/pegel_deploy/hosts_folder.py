@@ -17,6 +17,7 @@ from pegel_deploy.plan import ClusterPlan, Host
 from pegel_deploy.settings import SHARED_FILE, PlanError
 
 REGISTRY_UNIT = "pegel-registry.service"
+_WITHOUT_ASYNC = ("pegel-0.8.", "pegel-0.9.0-")  # the wheels that lack async.brokers
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +49,7 @@ def write_plan(
     sync: bool | None,
     registry: bool | None = None,
     arbiters: Sequence[str] = (),
+    async_hosts: Sequence[str] = (),
 ) -> tuple[ClusterPlan, list[str]]:
     """Returns the plan, and what its operator should know. ``None``: as in the last run.
 
@@ -61,6 +63,8 @@ def write_plan(
             f"--brokers: each host has {earlier.brokers}, and that number cannot be lowered"
         )
     brokers = brokers or earlier.brokers
+    if names:
+        names = [*names, *(name for name in dict.fromkeys(async_hosts) if name not in names)]
     known = _staying(output, earlier, names, arbiters)
     if names and not arbiters:  # as before
         names = [*names, *(n for n in known if n not in names and not Host(n, *known[n]).is_broker)]
@@ -69,7 +73,12 @@ def write_plan(
     registry = earlier.registry if registry is None else registry
     plan = ClusterPlan(earlier.cluster_id, planning.several(hosts, brokers), registry)
     package = package or _planned_package(output, earlier.package)
-    found = _Settings(output, plan, sync, for_0_8=package.name.startswith("pegel-0.8."))
+    if async_hosts and package.name.startswith(_WITHOUT_ASYNC):
+        raise PlanError(
+            f"--async: {package.name} is older than that feature; give a newer --package"
+        )
+    for_0_8 = package.name.startswith("pegel-0.8.")
+    found = _Settings(output, plan, sync, async_hosts, earlier.brokers, for_0_8=for_0_8)
     wheel = package.read_bytes()
 
     output.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -194,7 +203,8 @@ def _planned_package(output: Path, name: str) -> Path:
 class _Settings:
     """The settings files of a plan, checked but not yet written. Raises PlanError.
 
-    ``for_0_8`` says that the hosts will run 0.8.0, as after a rollback.
+    ``for_0_8`` says that the hosts will run 0.8.0, as after a rollback. ``brokers_before`` is
+    the number of brokers on each host in the last run.
 
     Attributes:
         shared: the text of the file for all hosts.
@@ -202,7 +212,14 @@ class _Settings:
     """
 
     def __init__(
-        self, output: Path, plan: ClusterPlan, sync: bool | None, *, for_0_8: bool
+        self,
+        output: Path,
+        plan: ClusterPlan,
+        sync: bool | None,
+        async_hosts: Sequence[str],
+        brokers_before: int,
+        *,
+        for_0_8: bool,
     ) -> None:
         self._for_0_8 = for_0_8
         self._before = {host: read_if_there(output / host.settings_path) for host in plan.hosts}
@@ -214,6 +231,14 @@ class _Settings:
         self._moved = self._share_what_all_have()
         if not for_0_8:
             self.shared = settings.with_sync(self.shared, sync)
+        if async_hosts:
+            self.shared = settings.with_async(self.shared, planning.async_ids(plan, async_hosts))
+        elif named := settings.async_brokers(self.shared):
+            # A host that gets more brokers stays asynchronous.
+            far = {host.name for host in plan.hosts if host.node_id in named}
+            added = {h.node_id for h in plan.hosts if h.name in far and h.place > brokers_before}
+            if added:
+                self.shared = settings.with_async(self.shared, named | added)
         self.texts = {host: self._text(plan, host) for host in plan.hosts}
         self.by_node = {
             host: settings.parsed(host.settings_path, text) for host, text in self.texts.items()
@@ -273,6 +298,12 @@ class _Settings:
         yield from planning.demoted_admin(self.by_node.values())
         describe = settings.power_failure_in_0_8 if self._for_0_8 else settings.power_failure
         yield describe(self._configs)
+        named = settings.async_brokers(self.shared)
+        if far := list(dict.fromkeys(host.name for host in self.texts if host.node_id in named)):
+            yield (
+                f"writes do not wait for {', '.join(far)}: if the other hosts are lost for good, "
+                "so are the newest acknowledged records"
+            )
 
 
 def _notes(plan: ClusterPlan, options: Options) -> Iterator[str]:

@@ -33,6 +33,7 @@ ALERTING = """\
 """
 ADMIN, PROMETHEUS = "admin", "prometheus"
 BOTH, OBSERVER, ARBITER = "broker,controller", "broker", "controller"
+_AWAITED_HOSTS = 2
 VOTERS_TO_LOSE_ONE, VOTERS_MAX = 3, 5
 # The optional packages that a setting needs.
 _EXTRAS = {KEYS_URL: "oauth", "schema.registry.url": "schemas"}
@@ -179,6 +180,22 @@ def several(hosts: Sequence[Host], brokers: int) -> tuple[Host, ...]:
         for host in hosts
         if place == 1 or host.is_broker
     )
+
+
+def async_ids(plan: ClusterPlan, names: Collection[str]) -> set[int]:
+    """Return the ids of the brokers on the hosts that ``--async`` names. Raises PlanError."""
+    brokers = [host for host in plan.hosts if host.is_broker]
+    if strangers := sorted(set(names) - {host.name for host in brokers}):
+        raise PlanError(
+            f"--async {strangers[0]}: the plan has no broker on that host; name it among the hosts "
+            "that store records"
+        )
+    if len({host.name for host in brokers}.difference(names)) < _AWAITED_HOSTS:
+        raise PlanError(
+            f"--async: writes always wait for {_AWAITED_HOSTS} hosts, so the plan needs "
+            f"{_AWAITED_HOSTS} other hosts with brokers"
+        )
+    return {host.node_id for host in brokers if host.name in names}
 
 
 def server_properties(

@@ -17,7 +17,7 @@ from pegel_broker.node.configuration import checked_config
 from pegel_controller.config import broker_key
 from pegel_controller.config.kinds import LONG_MAX
 from pegel_controller.config.resolution import value_now
-from pegel_controller.config.topic_keys import syncs_each_write
+from pegel_controller.config.topic_keys import ASYNC_BROKERS, syncs_each_write
 from pegel_controller.metadata import MetadataImage
 
 SHARED_FILE = "cluster.properties"
@@ -55,6 +55,7 @@ _NO_SYNC = f"""\
 # --no-sync: if all hosts lose power at once, the newest acknowledged records may be lost.
 {CACHING_KEY}=true
 """
+_ASYNC_COMMENT = "# --async: writes do not wait for these brokers. Remove the line to undo that.\n"
 # In a folder of 0.8.0, this comment tells the site's choice from a value that Kafka left behind.
 _CHOICE_OF_0_8 = f"""\
 # If all hosts lose power at once: with 1 (--sync), every acknowledged record is kept; with
@@ -225,6 +226,18 @@ def with_sync(text: str, sync: bool | None) -> str:
         return split_off(text, [CACHING_KEY])[1]
     _, rest = split_off(text, [CACHING_KEY, FLUSH_KEY] if flushes_each else [CACHING_KEY])
     return with_lines(rest, _NO_SYNC)
+
+
+def async_brokers(text: str) -> set[int]:
+    """The ids that the operator's settings name in ``async.brokers``."""
+    items = properties_file.parse(text).get(ASYNC_BROKERS, "").split(",")
+    return {int(item) for item in items if item.strip().isdecimal()}
+
+
+def with_async(text: str, ids: Collection[int]) -> str:
+    """The operator's settings with these brokers as ``async.brokers``."""
+    lines = f"{_ASYNC_COMMENT}{ASYNC_BROKERS}={','.join(map(str, sorted(ids)))}\n"
+    return with_lines(split_off(text, [ASYNC_BROKERS])[1], lines)
 
 
 def power_failure(nodes: Collection[NodeConfig]) -> str:

@@ -177,6 +177,17 @@ TOPICS = Dashboard(
             "runbook: PegelSlowBroker.",
         ),
         Panel(
+            "Lag of asynchronous replicas",
+            or_none(
+                f"max by (async_broker) (pegel_async_replica_lag_seconds{{{N}}})",
+                "broker {{async_broker}}",
+                "none",
+            ),
+            "s",
+            "a few round trips or flushes of the brokers in async.brokers.",
+            "runbook: PegelAsyncReplicaBehind.",
+        ),
+        Panel(
             "Replication bytes",
             (
                 by_node(

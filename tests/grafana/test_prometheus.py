@@ -130,6 +130,7 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
         "pegel_controller_partition_reassigning",
         "pegel_group_lost_records",
         "pegel_last_backup_timestamp_seconds",
+        "pegel_async_replica_lag_seconds",
         "pegel_log_damaged_replica",
         "pegel_partition_reassignment_remaining_bytes",
         "pegel_share_group_failed_records_total",

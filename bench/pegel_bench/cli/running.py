@@ -250,6 +250,7 @@ def _plan(options: Shared) -> Plan:
         timeout=options.timeout,
         separate_roles=options.separate_roles,
         delay_ms=options.delay_ms,
+        distant_broker=options.distant_broker,
         no_sync=options.sync is False,
         like_for_like=options.wants_like_for_like,
     )

@@ -32,6 +32,7 @@ RECORD_BYTES = Bytes(1, 16_000_000)
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 # As between continents; the brokers' default timeouts are not meant for more.
 _DELAY_MS_MAX = 100
+_DISTANT_BROKER = "pegel.bench.distant_broker"
 # A setting with one of these in its name is the user's own choice of syncs.
 _OF_SYNCS = ("flush.", "write.caching")
 # These choose what is shown, so they are no part of a report's set-up.
@@ -40,6 +41,18 @@ _NOT_SETUP = {"client_set", "details", "listed", "markdown_file", "picture_file"
 
 class _Megabytes(Number):
     name = "number of megabytes"
+
+
+class _Delay(Amount):
+    """A delay, which may follow the id of the one broker that has it. The context keeps that id."""
+
+    def convert(
+        self, value: Any, param: click.Parameter | None, ctx: click.Context | None
+    ) -> float:
+        broker, equals, delay = str(value).rpartition("=")
+        if equals and ctx is not None:
+            ctx.meta[_DISTANT_BROKER] = WholeNumber(1).convert(broker, param, ctx)
+        return super().convert(delay, param, ctx)
 
 
 class _Clusters(Options, heading="Clusters"):
@@ -158,7 +171,15 @@ class Shared(_Clusters, _Results, _Defaults):
     def setup(self) -> dict[str, Any]:
         """The command's own options, for the report."""
         others = _NOT_SETUP | Shared.headings().keys()
-        return {name: getattr(self, name) for name in self.headings() if name not in others}
+        found = {name: getattr(self, name) for name in self.headings() if name not in others}
+        distant = self.distant_broker
+        return found if distant is None else found | {"distant_broker": distant}
+
+    @cached_property
+    def distant_broker(self) -> int | None:
+        """The broker that ``--delay-ms`` names, if it does not delay all of them."""
+        context = click.get_current_context(silent=True)
+        return None if context is None else context.meta.get(_DISTANT_BROKER)
 
     @cached_property
     def topic_settings(self) -> dict[str, str]:
@@ -198,10 +219,11 @@ class Shared(_Clusters, _Results, _Defaults):
 
 class Delayed(Shared, heading="Clusters"):
     delay_ms: float | None = option(
-        type=Amount("ms", min=0, max=_DELAY_MS_MAX),
-        metavar="MS",
+        type=_Delay("ms", min=0, max=_DELAY_MS_MAX),
+        metavar="[ID=]MS",
         help="Delay each way between the brokers started here, such as 1 for zones or 20 for "
-        "regions. Proxies add it; 0 shows what they cost by themselves.",
+        "regions; 3=15 delays broker 3 alone. Proxies add it; 0 shows what they cost by "
+        "themselves.",
     )
 
 
@@ -317,6 +339,13 @@ def check_delay(options: Shared) -> None:
         )
     if options.brokers < 2:
         raise click.UsageError("--delay-ms is the delay between brokers: it needs at least two")
+    if (distant := options.distant_broker) is not None and distant > options.brokers:
+        raise click.UsageError(f"--delay-ms: the brokers are 1 to {options.brokers}, not {distant}")
+    if distant is not None and typed("tls"):
+        raise click.UsageError(
+            "--delay-ms cannot delay one broker with --tls, which hides from the proxies who "
+            "connects: leave one of the two out"
+        )
     if options.replication == 1:
         raise click.UsageError(
             "--delay-ms needs --replication 2 or more: with one replica, no record goes from "

@@ -80,7 +80,9 @@ def _cluster(report: Report) -> Iterator[str]:
     if setup.get("delay_ms") is not None:
         delayed = [name for name, t in report.targets.items() if t.get("delay_ms") is not None]
         whose = f" of {' and '.join(delayed)} only" * (0 < len(delayed) < len(report.targets))
-        yield f"proxies add {setup['delay_ms']:g} ms each way between the brokers{whose}"
+        distant = setup.get("distant_broker")
+        where = "the brokers" if distant is None else f"broker {distant} and the other brokers"
+        yield f"proxies add {setup['delay_ms']:g} ms each way between {where}{whose}"
     syncs = {name: target["syncs"] for name, target in report.targets.items() if "syncs" in target}
     if len(set(syncs.values())) > 1:
         yield from (f"on {name} {text}" for name, text in syncs.items())

@@ -16,21 +16,28 @@ _BUSY_PERCENT = 25.0
 
 
 def delayed_cluster(
-    brokers: int, settings: Mapping[str, str], delay_ms: float, *, tls: bool
+    brokers: int,
+    settings: Mapping[str, str],
+    delay_ms: float,
+    *,
+    tls: bool,
+    distant: int | None = None,
 ) -> ProxiedCluster:
     """Return a cluster, not started yet, with this delay each way between any two nodes.
 
+    If a ``distant`` broker is given, only the links to and from that broker have the delay.
     Clients reach the brokers directly, so they pay neither the delay nor the proxies.
     """
-    network = delayed_network(brokers, delay_ms)
+    network = delayed_network(brokers, delay_ms, distant)
     return ProxiedCluster(brokers, settings=settings, tls=tls, direct_clients=True, network=network)
 
 
-def delayed_network(brokers: int, delay_ms: float) -> FaultyNetwork:
+def delayed_network(brokers: int, delay_ms: float, distant: int | None = None) -> FaultyNetwork:
     network = FaultyNetwork(exact_selector())
     # A proxy takes a broker for OUTSIDE if it cannot read the broker's name, as with TLS.
     for source, target in permutations((OUTSIDE, *range(1, brokers + 1)), 2):
-        network.delay(source, target, delay_ms / 1000)
+        if distant in {None, source, target}:
+            network.delay(source, target, delay_ms / 1000)
     return network
 
 

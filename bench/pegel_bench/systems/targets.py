@@ -136,6 +136,7 @@ class Plan:
     separate_roles: bool = False
     timeout: float = DEFAULT_TIMEOUT
     delay_ms: float | None = None  # each way between the brokers that are started here
+    distant_broker: int | None = None  # if only this broker has that delay
     no_sync: bool = False  # Pegel's acks=all waits for no disk
     # Also measure the first target without syncs, which is how Apache Kafka works by default.
     like_for_like: bool = False
@@ -192,13 +193,17 @@ def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
         return _given("target", plan.bootstrap, plan)
     settings = {**plan.settings, **NO_SYNC} if plan.no_sync else dict(plan.settings)
     apart = "" if plan.delay_ms is None else f", with a delay of {plan.delay_ms:g} ms each way"
+    if plan.distant_broker is not None:
+        apart += f" for broker {plan.distant_broker}"
     say(f"starting {plan.brokers} Pegel brokers ({BUILD}){' without syncs' * plan.no_sync}{apart}")
 
     def make() -> LocalCluster:
         both, arbiters, observers = plan.nodes
         made: LocalCluster
         if plan.delay_ms is not None:
-            made = delayed_cluster(plan.brokers, settings, plan.delay_ms, tls=plan.tls)
+            made = delayed_cluster(
+                plan.brokers, settings, plan.delay_ms, tls=plan.tls, distant=plan.distant_broker
+            )
         else:
             made = LocalCluster(
                 both, settings=settings, arbiters=arbiters, observers=observers, tls=plan.tls
@@ -254,7 +259,9 @@ def _compared(text: str, plan: Plan, stack: contextlib.ExitStack, say: Say) -> T
                 authority=certified,
                 arbiters=arbiters,
                 observers=observers,
-                network=None if plan.delay_ms is None else delayed_network(both, plan.delay_ms),
+                network=None
+                if plan.delay_ms is None
+                else delayed_network(both, plan.delay_ms, plan.distant_broker),
             )
 
         cluster = _started(make, stack)

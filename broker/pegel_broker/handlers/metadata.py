@@ -45,6 +45,7 @@ from pegel_broker.handlers.response_fields import (
 )
 from pegel_broker.handlers.topic_descriptions import describe, offline
 from pegel_broker.handlers.turns import stepwise
+from pegel_controller.config import async_brokers_of
 from pegel_controller.metadata import PartitionState, TopicState
 from pegel_controller.metadata.image import INTERNAL_TOPICS, MetadataImage
 from pegel_controller.metadata.replication_defaults import members
@@ -175,12 +176,17 @@ def _topic(
 ) -> MetadataResponseTopic:
     """Describe a topic. The client cannot connect to ``unseen`` brokers, so they lead nothing."""
     partitions: Any
-    if unseen:
+    async_brokers: list[int] = []
+    if request.message.wants_async:
+        async_brokers = sorted(async_brokers_of(image, state.name, request.broker.static_configs))
+    if unseen or async_brokers:
         error = ErrorCode.LISTENER_NOT_FOUND
         if request.version < LISTENERS_FROM:
             error = ErrorCode.LEADER_NOT_AVAILABLE
         partitions = describe(image.brokers, state)  # The cached ones must not be changed.
-        for partition in partitions:
+        for partition, known in zip(partitions, state.partitions, strict=True):
+            if async_brokers:
+                partition.async_replicas = list(known.async_replicas)
             if partition.leader_id in unseen:
                 partition.error_code, partition.leader_id = error, -1
     else:
@@ -190,6 +196,7 @@ def _topic(
         topic_id=state.topic_id,
         is_internal=state.name in INTERNAL_TOPICS,
         partitions=partitions,
+        async_brokers=async_brokers,
     )
 
 

@@ -262,7 +262,7 @@ class Admin(
         ``"orders" in topics`` tells whether the result has a topic of that name.
         """
         wait = self._timeout(timeout)
-        response = await self._cluster.metadata.fetch(None, timeout=wait)
+        response = await self._cluster.metadata.fetch(None, timeout=wait, wants_async=True)
         topics = [_describe(t) for t in response.topics if internal or not t.is_internal]
         return TopicList(sorted(topics, key=lambda t: t.name))
 
@@ -276,7 +276,7 @@ class Admin(
             TopicNotFoundError, BrokerError.
         """
         wait = self._timeout(timeout)
-        response = await self._cluster.metadata.fetch([name], timeout=wait)
+        response = await self._cluster.metadata.fetch([name], timeout=wait, wants_async=True)
         for topic in response.topics:
             if topic.error_code:
                 raise _topic_failed(name, topic.error_code, needs="describe")
@@ -721,7 +721,10 @@ def _describe(topic: MetadataResponseTopic) -> TopicDescription:
             tuple(p.replica_nodes),
             tuple(p.isr_nodes),
             tuple(p.offline_replicas),
+            async_replicas=tuple(p.async_replicas),
         )
         for p in sorted(topic.partitions, key=lambda p: p.partition_index)
     )
-    return TopicDescription(topic.name or "", topic.topic_id, topic.is_internal, partitions)
+    return TopicDescription(
+        topic.name or "", topic.topic_id, topic.is_internal, partitions, tuple(topic.async_brokers)
+    )

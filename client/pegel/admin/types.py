@@ -95,6 +95,7 @@ class PartitionDescription:
 
     ``eligible_leader_replicas`` (KIP-966) is ``None`` if the broker does not report it;
     ``start_offset`` and ``end_offset`` are ``None`` unless requested and known.
+    ``async_replicas`` are those in ``isr`` that writes do not wait for, and that cannot be elected.
     """
 
     partition: int
@@ -106,16 +107,23 @@ class PartitionDescription:
     eligible_leader_replicas: tuple[int, ...] | None = None
     start_offset: int | None = None
     end_offset: int | None = None
+    async_replicas: tuple[int, ...] = ()
+
+    @property
+    def awaited(self) -> tuple[int, ...]:
+        """The in-sync replicas that have every record which was acknowledged with acks=all."""
+        return tuple(replica for replica in self.isr if replica not in self.async_replicas)
 
 
 @dataclass(frozen=True, slots=True)
 class TopicDescription:
-    """A topic and its partitions."""
+    """A topic and its partitions. ``async_brokers`` is its setting ``async.brokers``."""
 
     name: str
     topic_id: uuid.UUID
     is_internal: bool
     partitions: tuple[PartitionDescription, ...]
+    async_brokers: tuple[int, ...] = ()
 
     @property
     def replication(self) -> int:

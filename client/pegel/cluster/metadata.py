@@ -393,12 +393,18 @@ class Metadata:
             self._creating -= self.view.topics.keys()  # only once: a topic may be deleted later
 
     async def fetch(
-        self, topics: Iterable[str] | None, *, timeout: float, only_sure_epochs: bool = False
+        self,
+        topics: Iterable[str] | None,
+        *,
+        timeout: float,
+        only_sure_epochs: bool = False,
+        wants_async: bool = False,
     ) -> MetadataResponse:
         """Describe ``topics`` (``None``: all) once, without adding them to the view.
 
         Args:
             only_sure_epochs: leader epochs that may be stale (``EPOCHS_COUNT_FROM``) become -1.
+            wants_async: have Pegel's brokers name the asynchronous brokers and replicas.
 
         Raises:
             ConnectionFailedError: no broker responds.
@@ -412,7 +418,9 @@ class Metadata:
                     if portion is not None:
                         wanted = [MetadataRequestTopic(name=n) for n in portion]
                     answer, version = await self._ask_any(
-                        MetadataRequest(topics=wanted, allow_auto_topic_creation=False)
+                        MetadataRequest(
+                            topics=wanted, allow_auto_topic_creation=False, wants_async=wants_async
+                        )
                     )
                     if only_sure_epochs and version < EPOCHS_COUNT_FROM:
                         for partition in (p for t in answer.topics for p in t.partitions):

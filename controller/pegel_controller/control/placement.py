@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from itertools import chain, cycle, islice
 from random import Random
 
-from pegel_controller.metadata.image import BrokerState, first_choice
+from pegel_controller.metadata.image import BrokerState
 
 
 def place(
@@ -84,13 +84,13 @@ def place_within(
             racks = {b.rack for b in chosen} - {None}
             counts = holds if chosen else leads
             ids = [b.node_id for b in chosen]
-            avoided = _avoided(ids, replication_factor, async_brokers)
+            avoided = avoided_brokers(ids, replication_factor, async_brokers)
             best = min(
                 able,
                 key=lambda b: (
-                    b.node_id in avoided,
                     b.rack in racks,
                     not b.eligible,
+                    b.node_id in avoided,
                     counts[b.node_id],
                 ),
             )
@@ -114,22 +114,29 @@ def _choose(
         if len(chosen) == count:
             return tuple(chosen)
         is_new_rack = broker.rack is None or broker.rack not in racks
-        if is_new_rack and broker.node_id not in _avoided(chosen, count, async_brokers):
+        if is_new_rack and broker.node_id not in avoided_brokers(chosen, count, async_brokers):
             chosen.append(broker.node_id)
             racks.add(broker.rack)
         else:
-            left.append(broker.node_id)
+            left.append(broker)
     while len(chosen) < count:
-        chosen.append(first_choice(left, _avoided(chosen, count, async_brokers)))
-        left.remove(chosen[-1])
+        avoided = avoided_brokers(chosen, count, async_brokers)
+        best = min(
+            left, key=lambda b: (b.rack is not None and b.rack in racks, b.node_id in avoided)
+        )
+        left.remove(best)
+        chosen.append(best.node_id)
+        racks.add(best.rack)
     return tuple(chosen)
 
 
-def _avoided(chosen: Sequence[int], count: int, async_brokers: frozenset[int]) -> frozenset[int]:
+def avoided_brokers(
+    chosen: Sequence[int], count: int, async_brokers: frozenset[int]
+) -> frozenset[int]:
     """Return the brokers that should not get the next of a partition's ``count`` replicas.
 
-    Writes wait for two replicas, so the leader and one follower should not be asynchronous. With
-    two replicas in all, a copy at the other site matters more.
+    Writes wait for two replicas, so the leader and one follower should not be asynchronous.
+    Separate racks matter more, and with two replicas in all, so does a copy at the other site.
     """
     has_room = len(chosen) > 0 and len(async_brokers.intersection(chosen)) < max(count - 2, 1)
     return frozenset() if has_room else async_brokers

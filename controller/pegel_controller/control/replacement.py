@@ -19,6 +19,7 @@ from pegel.monitoring.reasons import Reason
 from pegel_controller.control import reassignment
 from pegel_controller.control.capacity import has_room
 from pegel_controller.control.handover import Handovers
+from pegel_controller.control.placement import avoided_brokers
 from pegel_controller.control.proposed_state import PartitionKey, ProposedState
 from pegel_controller.control.topics import TopicError
 from pegel_controller.metadata.image import NO_LEADER, MetadataImage, PartitionState
@@ -128,7 +129,7 @@ def _rebuild(proposed: ProposedState, handovers: Handovers, lost: set[int]) -> l
     if room_for_moves(proposed) <= 0:
         return []
     slots = [
-        Slot(key, old.target, place, _able(proposed, old, lost))
+        Slot(key, old.target, place, _able(proposed, key, lost))
         for key in endangered(proposed, lost)
         for old in [proposed.partition(key)]
         for place, replica in enumerate(old.target)
@@ -188,13 +189,15 @@ def stand_ins_of(
     return tuple(r for r in chosen if racks.get(r) in shared)
 
 
-def _able(proposed: ProposedState, old: PartitionState, lost: set[int]) -> tuple[int, ...]:
+def _able(proposed: ProposedState, key: PartitionKey, lost: set[int]) -> tuple[int, ...]:
     """Return the brokers that could replace a lost replica, preferring racks without a replica."""
-    brokers = proposed.image.brokers
+    brokers, old = proposed.image.brokers, proposed.partition(key)
     able = [b for b in receivers_of(proposed) if b not in old.replicas]
     racks = {brokers[r].rack for r in old.target if r in brokers and r not in lost}
     apart = [b for b in able if brokers[b].rack is None or brokers[b].rack not in racks]
-    return tuple(apart or able)
+    staying = [r for r in old.target if r not in lost]
+    avoided = avoided_brokers(staying, len(old.target), proposed.async_brokers(key[0]))
+    return tuple([b for b in apart or able if b not in avoided] or apart or able)
 
 
 @dataclass(frozen=True, slots=True)

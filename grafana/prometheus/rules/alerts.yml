@@ -241,6 +241,17 @@ groups:
           description: 'It was late with records for {{ $value | printf "%.1f" }} of the last 30 seconds. It has left the ISRs that can spare it, so these partitions have one copy less.'
           runbook: docs/runbook.md#pegelslowbroker
 
+      - alert: PegelAsyncReplicaBehind
+        expr: max by (cluster, job, async_broker) (pegel_async_replica_lag_seconds unless on (cluster, job, instance) pegel_metadata_outdated == 1) > 5
+        for: 1m
+        keep_firing_for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The asynchronous broker {{ $labels.async_broker }} of {{ $labels.cluster }} is {{ $value | humanizeDuration }} behind'
+          description: 'If another replica fails now, writes wait until this broker has caught up. If all others are lost, so are the records of that time.'
+          runbook: docs/runbook.md#pegelasyncreplicabehind
+
       - alert: PegelIsrFlapping
         expr: |
           max by (cluster, job) (changes(pegel_isr_shrinks_total[10m])) > 5

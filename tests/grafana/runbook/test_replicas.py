@@ -168,6 +168,30 @@ def test_a_replica_is_out_of_sync(trial: Trial, stage: Scene) -> None:
     trial.do("pegel_replica", seconds=30)
 
 
+@tries(
+    "PegelAsyncReplicaBehind",
+    look={DESCRIBE: r"^ +0 +\d +\d+ +(?=\S*{N})\S+ +(?!\S*{N})\S+ "},
+    do={SERVE: "ready"},
+)
+def test_an_asynchronous_replica_falls_behind(trial: Trial, stage: Scene) -> None:
+    trial.on(stage)
+    victim = stage.another()
+    trial.names(victim, TOPIC=TOPIC)
+
+    def name(brokers: str | None) -> None:
+        stage.ask(lambda c: c.admin.alter_config("topic", TOPIC, {"async.brokers": brokers}))
+
+    name(str(victim))
+    try:
+        stage.cluster.kill(victim)
+        trial.fires()
+        trial.look()
+        trial.do("systemctl start")
+        trial.clears()
+    finally:
+        name(None)
+
+
 @tries("PegelSlowBroker", look={HEALTH: r"broker {VICTIM} \(\S+\) is slow: it held up writes"})
 def test_a_broker_stutters(trial: Trial, stage: Scene) -> None:
     trial.on(stage)

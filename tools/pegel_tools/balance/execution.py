@@ -93,6 +93,7 @@ async def look(admin: Admin, timeout: float) -> Cluster:
     partitions, moving = [], []
     for topic in topics:
         may_shrink = topic.name in placement.shrinkable_topics
+        async_brokers = frozenset(topic.async_brokers)
         for p in topic.partitions:
             key = TopicPartition(topic.name, p.partition)
             size = max((sizes.get((*key, broker), 0) for broker in p.replicas), default=0)
@@ -103,7 +104,9 @@ async def look(admin: Admin, timeout: float) -> Cluster:
                 moving.append(Move(key, before, replicas, size, (), is_under_way=True))
             behind = tuple(b for b in replicas if b not in p.isr)
             partitions.append(
-                PartitionLoad(key, replicas, size, behind, adding, p.leader >= 0, may_shrink)
+                PartitionLoad(
+                    key, replicas, size, behind, adding, p.leader >= 0, may_shrink, async_brokers
+                )
             )
     return Cluster(brokers, tuple(partitions), tuple(moving))
 

@@ -3,10 +3,10 @@
 Each topic is balanced by itself first, because the planner cannot tell busy topics from idle ones.
 The totals are then balanced only by changes that leave every topic as even as it is.
 
-Any remaining replica of a partition can be its leader. In both stages, brokers that lead too many
-partitions first pass some to the other replica that leads fewest. The rest requires chains (a leads
-fewer, b as many as before, c more), found by breadth-first search: if there is none, no order of
-the replicas is more balanced.
+Any remaining replica of a partition can be its leader, unless it is on one of the topic's
+asynchronous brokers. In both stages, brokers that lead too many partitions first pass some to the
+other replica that leads fewest. The rest requires chains (a leads fewer, b as many as before, c
+more), found by breadth-first search: if there is none, no order of the replicas is more balanced.
 """
 
 from __future__ import annotations
@@ -47,13 +47,13 @@ def spread_leaders(state: Placement, *, everywhere: bool) -> None:
 
 def can_lead_evenly(state: Placement, topic: str) -> bool:
     """Whether some order of the topic's replicas balances its leaders to within one."""
-    leaders = {state.replicas[number][0] for number in state.topics[topic]}
+    leaders = {state.leader(number) for number in state.topics[topic]}
     if len(leaders) == len(state.topics[topic]):
         return True  # as for most small topics: no broker leads two partitions
     trial = _TopicLeaders(state, topic, range(len(state.replicas)), Counter())
     trial.spread()
     counts = [len(led) for led in trial.leads.values()]
-    if len(counts) < len(state.staying):
+    if len(counts) < len(set(state.staying) - state.async_brokers(topic)):
         counts.append(0)
     return max(counts, default=0) - min(counts, default=0) <= 1
 
@@ -71,9 +71,10 @@ class _TopicLeaders:
         """Adds the topic's leaders to ``totals``, which all topics keep up to date together."""
         self._state, self._name, self._movable, self._totals = state, name, movable, totals
         self._reasons: dict[int, str] = {}
-        self.leads: dict[int, dict[int, None]] = {b: {} for b in sorted(+state.topic_count[name])}
+        able = (+state.topic_count[name]).keys() - state.async_brokers(name)
+        self.leads: dict[int, dict[int, None]] = {b: {} for b in sorted(able)}
         for number in state.topics[name]:
-            if (leader := state.replicas[number][0]) in self.leads:
+            if (leader := state.leader(number)) in self.leads:
                 self.leads[leader][number] = None
                 totals[leader] += 1
 
@@ -149,7 +150,7 @@ class _TopicLeaders:
         for leader, led in self.leads.items():
             for number in led:
                 replicas = self._state.replicas[number]
-                if replicas[0] != leader:
+                if self._state.leader(number) != leader:
                     replicas.remove(leader)
                     replicas.insert(0, leader)
                     self._state.reasons.setdefault(number, []).append(self._reasons[number])

@@ -34,7 +34,8 @@ class PartitionLoad:
 
     ``replicas``: preferred leader first. ``size_bytes`` is the size of a single replica.
     ``behind``: the replicas that are not in sync. ``adding``: those that a move is still copying.
-    ``may_shrink``: whether nobody has chosen the number of replicas.
+    ``may_shrink``: whether nobody has chosen the number of replicas. ``async_brokers`` lead only
+    if no other replica can.
     """
 
     partition: TopicPartition
@@ -44,6 +45,11 @@ class PartitionLoad:
     adding: tuple[int, ...] = ()
     has_leader: bool = True
     may_shrink: bool = False
+    async_brokers: frozenset[int] = frozenset()
+
+    def leader_among(self, replicas: Sequence[int]) -> int:
+        """The preferred leader, if the partition has these replicas."""
+        return next((b for b in replicas if b not in self.async_brokers), replicas[0])
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,5 +111,5 @@ def shares(brokers: Iterable[int], partitions: Sequence[PartitionLoad]) -> dict[
                 entry = found[broker] = [0, 0, 0]
             entry[0] += 1
             entry[2] += p.size_bytes
-        found[p.replicas[0]][1] += 1
+        found[p.leader_among(p.replicas)][1] += 1
     return {broker: Share(*entry) for broker, entry in found.items()}

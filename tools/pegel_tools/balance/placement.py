@@ -9,6 +9,9 @@ from heapq import heapify, heappop, heappush
 from pegel.text.plurals import joined
 from pegel_tools.balance.model import BrokerLoad, Move, PartitionLoad, Plan, PlanError, shares
 
+# Writes wait for this many replicas, even if some of those are on asynchronous brokers.
+_AWAITED = 2
+
 
 class Placement:
     """The replicas of all partitions, with totals for each broker.
@@ -60,6 +63,13 @@ class Placement:
         self.size[broker] += size
         self.holds[broker][number] = None
 
+    def leader(self, number: int) -> int:
+        """The partition's preferred leader, as planned so far."""
+        return self.partitions[number].leader_among(self.replicas[number])
+
+    def async_brokers(self, topic: str) -> frozenset[int]:
+        return self.partitions[self.topics[topic][0]].async_brokers
+
     def move(self, number: int, giver: int, receiver: int, reason: str) -> None:
         """The receiver takes the giver's place in the order of preference."""
         self.moved += 1
@@ -103,7 +113,7 @@ class Placement:
         """The moves that lead to this placement, for the partitions that have ``reasons``."""
         before = self.partitions
         after = [
-            PartitionLoad(p.partition, tuple(r), p.size_bytes)
+            PartitionLoad(p.partition, tuple(r), p.size_bytes, async_brokers=p.async_brokers)
             for p, r in zip(before, self.replicas, strict=True)
         ]
         moves = [
@@ -193,8 +203,12 @@ class Placement:
         # Brokers without a rack count as separate racks.
         return len({self.rack.get(b) or b for b in brokers})
 
-    def keeps_racks(self, number: int, giver: int, receiver: int) -> bool:
-        """Whether the replicas would be in at least as many racks as now."""
+    def may_replace(self, number: int, giver: int, receiver: int) -> bool:
+        """Whether the replicas would be in as many racks as now, and writes as quick."""
+        async_brokers = self.partitions[number].async_brokers
+        is_slower = receiver in async_brokers and giver not in async_brokers
+        if is_slower and len(set(self.replicas[number]) - async_brokers) <= _AWAITED:
+            return False
         ours, theirs = self.rack.get(giver), self.rack.get(receiver)
         if ours == theirs:
             return True

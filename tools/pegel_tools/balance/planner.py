@@ -222,7 +222,7 @@ def _even_topic(state: Placement, topic: str) -> None:
             (number, receiver)
             for receiver in sorted(receivers, key=load)
             for number in offers[giver]
-            if number not in state.holds[receiver] and state.keeps_racks(number, giver, receiver)
+            if number not in state.holds[receiver] and state.may_replace(number, giver, receiver)
         )
         if (found := next(possible, None)) is None:
             del offers[giver]
@@ -279,7 +279,7 @@ def _give_one(
                 and number not in state.holds[receiver]
                 and state.keeps_topic_even(number, giver, receiver)
                 and state.whole(number)
-                and state.keeps_racks(number, giver, receiver)
+                and state.may_replace(number, giver, receiver)
             ):
                 reason = (
                     f"broker {giver} holds {counted(ours, 'replica')}, broker {receiver} {theirs}"
@@ -345,8 +345,8 @@ def _exchange(state: Placement, giver: int, receiver: int) -> bool:
     _, number, other = best
     if not (
         state.whole(other)
-        and state.keeps_racks(number, giver, receiver)
-        and state.keeps_racks(other, receiver, giver)
+        and state.may_replace(number, giver, receiver)
+        and state.may_replace(other, receiver, giver)
     ):
         return False
     reason = f"broker {giver} holds {size_text(state.size[giver])}, broker {receiver} "

@@ -227,6 +227,12 @@ replication_counters = BROKER.counters(ReplicationStats)
 lag_max = BROKER.gauge(
     "replica_fetch_lag_max_records", "Lag of the slowest follower of all partitions led here."
 )
+async_lag = BROKER.gauge(
+    "async_replica_lag_seconds",
+    "How far a broker in async.brokers is behind, in the worst of the partitions led here. Records "
+    "of these last seconds are not on its disk yet. Absent without such replicas.",
+    "async_broker",
+)
 reassignment_left = BROKER.gauge(
     "reassignment_remaining_bytes",
     "Bytes that new replicas still lack, in all reassignments of partitions led here. Within a "

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
+from math import inf
 
 from pegel.metrics import Column, Reading, read
 from pegel.monitoring.accepted import Accepted, accepted
@@ -46,6 +47,8 @@ class ReplicaColumns:
     isr_size: list[int] = field(default_factory=list)
     min_isr: list[int] = field(default_factory=list)
     lag: list[int] = field(default_factory=list)
+    # For each asynchronous broker, when the replica that lags most was last caught up.
+    async_caught_up_at: dict[int, float] = field(default_factory=dict)
 
     def add(self, local_replicas: Sequence[LocalReplica]) -> None:
         """Read in an order that guarantees log start <= high watermark <= log end at any time."""
@@ -76,6 +79,16 @@ class ReplicaColumns:
         self.min_isr.append(min(replica.min_insync_replicas, state.replication_factor or 1))
         ends = [progress.log_end_offset for progress in list(state.followers.values())]
         self.lag.append(max(self.log_end[place] - max(min(ends), 0), 0) if ends else 0)
+        if replica.core.async_brokers:
+            self._add_async(replica.core.async_brokers, state, self.log_end[place])
+
+    def _add_async(self, async_brokers: frozenset[int], state: Leader, log_end: int) -> None:
+        # A replica that a move is still copying protects nothing yet.
+        is_moving = len(state.replicas) > state.replication_factor
+        for broker, progress in list(state.followers.items()):
+            if broker in async_brokers and (broker in state.async_replicas or not is_moving):
+                at = progress.caught_up_at if progress.stored_offset < log_end else inf
+                self.async_caught_up_at[broker] = min(at, self.async_caught_up_at.get(broker, inf))
 
     def _add_transactions(self, producers: ProducerTable) -> None:
         self.transactions += len(producers.unstable)
@@ -167,6 +180,8 @@ def _replication(replicas: ReplicaManager, columns: ReplicaColumns) -> Iterator[
     ):
         yield metric, [((), number)]
     yield d.slow_broker_held_up, [((str(b),), held) for b, held in replicas.held_up_by.items()]
+    now, caught_up_at = replicas.clock.monotonic(), sorted(columns.async_caught_up_at.items())
+    yield d.async_lag, [((str(broker),), max(now - at, 0.0)) for broker, at in caught_up_at]
     yield from read(d.replication_counters, [((), replicas.stats)])
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import uuid
 
+from pegel.protocol.api_keys import FIRST_OWN_TAG
 from pegel.protocol.schema import Message, Struct, array, boolean, int16, int32, string, uuid_
 
 
@@ -20,6 +21,8 @@ class MetadataRequest(Message):
     allow_auto_topic_creation: bool = boolean("4+", True)
     include_cluster_authorized_operations: bool = boolean("8-10")
     include_topic_authorized_operations: bool = boolean("8+")
+    # Asks for Pegel's own fields of the response, which other clients need not be able to skip.
+    wants_async: bool = boolean("9+", tag=FIRST_OWN_TAG)
 
 
 class MetadataResponseBroker(Struct):
@@ -37,6 +40,8 @@ class MetadataResponsePartition(Struct):
     replica_nodes: list[int] = array("int32", "0+")
     isr_nodes: list[int] = array("int32", "0+")
     offline_replicas: list[int] = array("int32", "5+")
+    # Those of ``isr_nodes`` that keep up, but are neither awaited nor elected.
+    async_replicas: list[int] = array("int32", "9+", tag=FIRST_OWN_TAG)
 
 
 class MetadataResponseTopic(Struct):
@@ -48,6 +53,7 @@ class MetadataResponseTopic(Struct):
         MetadataResponsePartition, "0+", pre_encoded=True
     )
     topic_authorized_operations: int = int32("8+", -2147483648)
+    async_brokers: list[int] = array("int32", "9+", tag=FIRST_OWN_TAG)  # the topic's setting
 
 
 class MetadataResponse(Message):

@@ -284,6 +284,8 @@ def consume(
                 await note_near_name(client, "group", group)
                 if isinstance(start, str):
                     await _note_committed_offsets(client, group, topics, start)
+            if rack:
+                await _note_unknown_rack(client, rack)
             with arguments_checked():
                 consumer = client.consumer(
                     *(() if partition else topics),
@@ -351,6 +353,22 @@ def _check_start(
         )
     if since is not None and until is not None and until <= since:
         raise click.UsageError("--until must be later than --since")
+
+
+async def _note_unknown_rack(client: AsyncClient, rack: str) -> None:
+    """Say where the records come from if no broker is in this rack."""
+    from pegel.errors import PegelError
+
+    with suppress(PegelError):  # the consumer itself reports an unavailable cluster
+        racks = sorted({b.rack for b in (await client.admin.describe_cluster()).brokers if b.rack})
+        if not racks:
+            echo("pegel: no broker has a rack, so any in-sync replica may serve --rack", err=True)
+        elif rack not in racks:
+            echo(
+                f"pegel: no broker has the rack {rack!r}, so the leaders serve all records; "
+                f"the racks are {', '.join(map(repr, racks))}",
+                err=True,
+            )
 
 
 async def _note_committed_offsets(

@@ -259,7 +259,7 @@ async def _describe_short(
                 p.partition,
                 p.leader if p.leader >= 0 else highlight("none", "red"),
                 numbers(p.replicas),
-                numbers(p.isr),
+                _in_sync(p),
                 highlight(numbers(r for r in p.replicas if r not in p.isr), "yellow"),
             ]
             for p in chosen
@@ -493,13 +493,15 @@ def _details(topic: TopicDescription, chosen: Sequence[PartitionDescription]) ->
             "leader_epoch": p.leader_epoch,
             "replicas": list(p.replicas),
             "isr": list(p.isr),
+            **({"async_replicas": list(p.async_replicas)} if topic.async_brokers else {}),
             "offline_replicas": list(p.offline_replicas),
             "start_offset": p.start_offset,
             "end_offset": p.end_offset,
         }
         for p in chosen
     ]
-    return {**_summary(topic), "partitions": partitions}
+    named = {"async_brokers": list(topic.async_brokers)} if topic.async_brokers else {}
+    return {**_summary(topic), **named, "partitions": partitions}
 
 
 async def _short(
@@ -540,6 +542,12 @@ def _print_damage(topic: TopicDescription, damage: dict[tuple[str, int], dict[in
         echo(f"{highlight(text, 'red')}: pegel explain {topic.name} {p.partition}")
 
 
+def _in_sync(p: PartitionDescription) -> str:
+    if not p.async_replicas:
+        return numbers(p.isr)
+    return f"{numbers(p.awaited)} (async: {numbers(p.async_replicas)})"
+
+
 def _print_topic(topic: TopicDescription, short: frozenset[TopicPartition]) -> None:
     echo(
         f"{topic.name}: {counted(len(topic.partitions), 'partition')}, "
@@ -552,9 +560,7 @@ def _print_topic(topic: TopicDescription, short: frozenset[TopicPartition]) -> N
             p.leader if p.leader >= 0 else highlight("none", "red"),
             p.leader_epoch,
             numbers(p.replicas),
-            highlight(numbers(p.isr), "yellow")
-            if (topic.name, p.partition) in short
-            else numbers(p.isr),
+            highlight(_in_sync(p), "yellow") if (topic.name, p.partition) in short else _in_sync(p),
             p.start_offset,
             p.end_offset,
         ]

@@ -42,6 +42,10 @@ from pegel_tools.health.collecting.requests import (
     read_writable,
     reserved_bytes,
 )
+from pegel_tools.health.judging.checks.async_replicas import (
+    async_replica_problems,
+    ignored_setting_problems,
+)
 from pegel_tools.health.judging.checks.disk_space import is_full
 from pegel_tools.health.judging.checks.quorum import loss_problems, rack_loss_problems
 from pegel_tools.health.judging.damage import reported_damage
@@ -320,4 +324,6 @@ async def examine(client: AsyncClient, timeout: float, *, ask_fenced: bool = Fal
     problems = list(verdict.problems)
     if verdict.health in {Health.HEALTHY, Health.UNKNOWN}:
         problems = [*(loss_problems(losses or ()) or rack_loss_problems(rack_losses)), *problems]
+        problems += async_replica_problems(facts.topics)
+        problems += ignored_setting_problems(facts.topics, facts.min_insync_replicas)
     return Examination(worst_first(problems), losses, verdict, rack_losses, spare)

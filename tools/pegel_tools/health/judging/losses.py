@@ -118,7 +118,7 @@ def foresee(
     """What the loss of each live node would stop, one node at a time.
 
     Things that have already stopped are not included. Records acknowledged with acks=all survive in
-    every case: they are on all in-sync replicas.
+    every case: they are on all in-sync replicas that may be elected.
 
     Args:
         quorum: None if unknown.
@@ -164,7 +164,10 @@ def foresee(
                 if in_sync[0] in failure_of:
                     loss, gone = failures[failure_of[in_sync[0]]]
                     stopped = loss.unreadable if len(p.replicas) > 1 else loss.by_design
-                    if gone.issuperset(in_sync) and topic.name not in stopped[-1:]:
+                    if (
+                        gone.issuperset(p.awaited if p.async_replicas else in_sync)
+                        and topic.name not in stopped[-1:]
+                    ):
                         stopped.append(topic.name)
                 continue
             for place in sorted(
@@ -210,11 +213,14 @@ def _is_written(
 ) -> bool:
     """Whether any leader, now or after an election, can reach enough of the replicas ``left``.
 
-    Leaders with a full disk hand over to a replica with free space, if there is one.
+    Leaders with a full disk hand over to a replica with free space, if there is one. An
+    asynchronous replica can follow a new leader, but cannot be elected.
     """
-    leaders = [p.leader] if p.leader in left else left
-    return not set(left) <= set(full) and all(
-        _reached(leader, left, cut) >= needed for leader in leaders
+    leaders = [p.leader] if p.leader in left else [r for r in left if r not in p.async_replicas]
+    return (
+        bool(leaders)
+        and not set(left) <= set(full)
+        and all(_reached(leader, left, cut) >= needed for leader in leaders)
     )
 
 

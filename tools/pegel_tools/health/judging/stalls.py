@@ -85,7 +85,8 @@ class Replication:
                 if row.high_watermark < 0 or end <= row.high_watermark:
                     continue
                 if stands((topic, number, -1), row.high_watermark):
-                    waiting[topic, number] = awaited_replica(row.leader, row.isr, ends)
+                    awaited = [r for r in row.isr if r not in row.async_replicas]
+                    waiting[topic, number] = awaited_replica(row.leader, awaited, ends)
         # If others are copied, the replica itself is the problem, not the link.
         nothing = [
             pair for pair, since in stalled.items() if self._copied.get(pair, since) <= since

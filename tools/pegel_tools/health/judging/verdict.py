@@ -282,7 +282,7 @@ def _leaseless(facts: ClusterFacts, topics: Sequence[TopicDescription]) -> set[t
         (topic.name, p.partition)
         for topic in topics
         for p in topic.partitions
-        if (topic.name, p.partition) not in facts.writable or not silent.isdisjoint(p.isr)
+        if (topic.name, p.partition) not in facts.writable or not silent.isdisjoint(p.awaited)
     }
 
 

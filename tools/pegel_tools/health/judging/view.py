@@ -25,6 +25,7 @@ class Row(NamedTuple):
     high_watermark: int = UNKNOWN
     ends: tuple[int, ...] = ()
     size_bytes: int = UNKNOWN
+    async_replicas: tuple[int, ...] = ()  # those in ``isr`` that writes do not wait for
 
 
 class BrokerSeen(NamedTuple):
@@ -79,7 +80,14 @@ def view_of(
         last = before.topics.get(topic.name, {})
         for p in topic.partitions:
             level = levels.get(TopicPartition(topic.name, p.partition))
-            row = Row(p.partition, p.leader, p.leader_epoch, p.replicas, p.isr)
+            row = Row(
+                p.partition,
+                p.leader,
+                p.leader_epoch,
+                p.replicas,
+                p.isr,
+                async_replicas=p.async_replicas,
+            )
             rows[p.partition] = with_level(row, level, last.get(p.partition))
     return View(cluster.cluster_id, cluster.controller_id, brokers, frozenset(internal), found)
 

@@ -74,7 +74,7 @@ class Brokers:
 
         Those that are fenced already are removed at once.
         """
-        return [r for r in p.isr if r in self.live and not self.responds(r)]
+        return [r for r in p.awaited if r in self.live and not self.responds(r)]
 
     def why_missing(self, broker: int) -> Condition:
         """Return why a replica on this broker is not in sync."""

@@ -25,6 +25,7 @@ from pegel.monitoring.accepted import Accepted, accepted
 from pegel.monitoring.reasons import Election, Reason
 from pegel.protocol.fixed_texts import tells_of_lost_disk, with_brokers_named
 from pegel.text.plurals import counted
+from pegel_tools.health.judging.checks.async_replicas import name_brokers
 from pegel_tools.health.judging.damage import advice_on, with_repair
 from pegel_tools.health.judging.elections import (
     any_of,
@@ -54,6 +55,9 @@ CAUSES: Mapping[str, str] = {
     Reason.TOO_SLOW: "it fell behind",
     Reason.LEADER_IS_SLOW: "the previous leader kept holding up writes",
     Reason.LEADER_IS_FULL: "the disk of the previous leader is full",
+    Reason.LEADER_IS_ASYNC: "the previous leader is one of the topic's async.brokers",
+    Reason.STEPPED_IN: "an asynchronous replica is needed",
+    Reason.STEPPED_BACK: "enough other replicas are in sync",
     Reason.CAUGHT_UP: "it has caught up",
     Reason.PREFERRED: "it is the preferred leader, the first replica in the list",
     Reason.PREFERRED_IS_GONE_AGAIN: "the replica that was to take over became unavailable",
@@ -265,7 +269,7 @@ def explain_partition(
         damaged: what brokers report about their damaged replicas of this partition.
         rebuilds: those of all fenced brokers.
     """
-    goes_on = goes_on and not any(replica in silent for replica in partition.isr)
+    goes_on = goes_on and not any(replica in silent for replica in partition.awaited)
     events = list(history or ())
     own = [e for e in events if e.topic == topic and e.partition in {-1, partition.partition}]
     elected = next(
@@ -364,6 +368,7 @@ def _why(
         Reason.PREFERRED,
         Reason.MOVED,
         Reason.LEADER_IS_SLOW,
+        Reason.LEADER_IS_ASYNC,
         Reason.ORDERED_UNCLEAN,
         Reason.UNCLEAN_ALLOWED,
     }:
@@ -427,7 +432,7 @@ def outlook(
     if undecided:  # nobody would remove a failed replica from the ISR
         spare = int(goes_on)
     to_offline = len(in_sync) + len(standby) if p.leader >= 0 else 0
-    followers = [r for r in in_sync if r != p.leader]
+    followers = [r for r in in_sync if r != p.leader and r not in p.async_replicas]
     next_leader = (followers or standby or [-1])[0]
     missing = tuple(r for r in p.replicas if r not in p.isr or r in failed or r in silent)
     sentences = (
@@ -435,6 +440,8 @@ def outlook(
         if missing
         else ["every replica is in sync"]
     )
+    if p.async_replicas:
+        sentences.append(_asynchronous(p))
     sentences += [
         f"broker {broker} is slow: it {evidence}. Until it has been stable for a while, it stays "
         "leader or in the ISR only where no other replica can replace it"
@@ -471,6 +478,14 @@ def outlook(
         failures_to_no_writes=spare,
         failures_to_offline=to_offline,
         sentences=tuple(sentences),
+    )
+
+
+def _asynchronous(p: PartitionDescription) -> str:
+    return (
+        f"writes do not wait for {name_brokers(p.async_replicas)} (async.brokers), which steps in "
+        "when it is needed, and cannot be elected until then: the newest records may be only on "
+        f"{name_brokers(p.awaited)}"
     )
 
 

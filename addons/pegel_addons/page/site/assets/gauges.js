@@ -4,7 +4,7 @@ import { cluster, rateOf } from "./live.js";
 import { ask } from "./ask.js";
 import { sentence as newsSentence } from "./news.js";
 import { Advice, Unchecked } from "./parts.js";
-import { replicaState } from "./replicas.js";
+import { replicaState, roleWord } from "./replicas.js";
 import { height, staff } from "./scale.js";
 import { clockTime, compact, has, number, sentence, t } from "./words.js";
 
@@ -17,14 +17,15 @@ function Tank({ p, broker, shown }) {
   const behind = p.end - end;
   const top = height(shown, end);
   const safe = Math.min(top, height(shown, p.committed));
-  const label = t("gauge", { name: p.name, broker: broker.id, state: t(`replica.${state}`), end: number(end) });
+  const role = t(roleWord(p, broker, state));
+  const label = t("gauge", { name: p.name, broker: broker.id, state: role, end: number(end) });
   return html`
     <div class=${`tank ${state}`} role="img" aria-label=${label}>
       <div class="marks" style=${{ backgroundPositionY: percent(-shown.base / shown.span) }}></div>
       <div class="water" style=${{ height: percent(Math.max(top, end > 0 ? 0.03 : 0)) }}>
         ${top > safe + 0.004 && html`<div class="unsafe" style=${{ height: percent((top - safe) / top) }}></div>`}
       </div>
-      <span class="role">${state === "leader" && html`<b aria-hidden="true">⚑ </b>`}${t(`replica.${state}`)}</span>
+      <span class="role">${state === "leader" && html`<b aria-hidden="true">⚑ </b>`}${role}</span>
       <span class="end">${number(end)}</span>
       ${end >= 0 && behind > 0 && state !== "leader" && html`<span class="lacks">${t("replica.lacks", { n: compact(behind) })}</span>`}
     </div>`;
@@ -76,7 +77,7 @@ function Why({ p }) {
     ask("explain", { topic: p.topic, partition: p.number })
       .then((found) => current && setTold(found), (error) => current && setTold({ error: error.message }));
     return () => { current = false; };
-  }, [p.topic, p.number, p.epoch, p.isr.join()]);
+  }, [p.topic, p.number, p.epoch, p.isr.join(), p.asyncReplicas.join()]);
   if (!told) return html`<div class="why"><p class="quiet">${t("why.asking")}</p></div>`;
   if (told.error) return html`<div class="why"><p class="bad">${told.error}</p></div>`;
   const names = new Set([p.topic]);

@@ -56,8 +56,8 @@ export function partitions() {
 // One partition, as ``Row`` of view.py has it, with the rate of what is committed.
 // ``seenAt`` is the server's time in seconds, because one poll may bring several updates.
 function partition(topic, row, last, seenAt) {
-  const [number, leader, epoch, replicas, isr, start, committed, ends, size] = row;
-  const found = { topic, number, leader, epoch, replicas, isr, start, committed, ends, size, seenAt };
+  const [number, leader, epoch, replicas, isr, start, committed, ends, size, asyncReplicas = []] = row;
+  const found = { topic, number, leader, epoch, replicas, isr, start, committed, ends, size, asyncReplicas, seenAt };
   found.name = `${topic}-${number}`;
   found.end = Math.max(committed, ...ends);
   found.movedAt = performance.now();

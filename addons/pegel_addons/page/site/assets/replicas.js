@@ -10,6 +10,11 @@ export function replicaState(p, broker) {
   return p.isr.includes(broker.id) ? "follower" : "behind";
 }
 
+/** The key of the word for a replica in this state. Writes do not wait for an asynchronous one. */
+export function roleWord(p, broker, state) {
+  return state === "follower" && p.asyncReplicas.includes(broker.id) ? "replica.async" : `replica.${state}`;
+}
+
 /** 0 where all is well; the higher, the sooner somebody should look. */
 export function badness(p) {
   if (p.leader < 0) return 3;

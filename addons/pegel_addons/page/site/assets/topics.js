@@ -80,7 +80,7 @@ function Topic({ name, asked, access }) {
     <details><summary>${t("partitions", { n: held.length })}</summary>
       <${Table} label=${t("column.partitions")} right=${[4, 5, 6]}
         head=${["partition", "leader", "replicas", "isr", "first", "end", "size"].map((key) => t(`column.${key}`))}
-        rows=${held.slice(0, PARTITIONS_MAX).map((p) => [p.number, p.leader < 0 ? html`<strong class="bad">${t("no.leader")}</strong>` : p.leader, p.replicas.join(", "), html`<span class=${badness(p) ? "warn" : ""}>${p.isr.join(", ")}</span>`, number(p.start), number(p.committed), bytes(p.size)])} />
+        rows=${held.slice(0, PARTITIONS_MAX).map((p) => [p.number, p.leader < 0 ? html`<strong class="bad">${t("no.leader")}</strong>` : p.leader, p.replicas.join(", "), html`<span class=${badness(p) ? "warn" : ""}>${p.isr.map((id) => (p.asyncReplicas.includes(id) ? `${id} (${t("replica.async")})` : id)).join(", ")}</span>`, number(p.start), number(p.committed), bytes(p.size)])} />
       <${Cut} shown=${PARTITIONS_MAX} all=${held.length} />
       ${access === "change" && html`<${GrowTopic} topic=${name} partitions=${held.length} />`}
     </details>

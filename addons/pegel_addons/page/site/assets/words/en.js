@@ -54,6 +54,7 @@ export const en = {
 
   "replica.leader": "leads",
   "replica.follower": "follows",
+  "replica.async": "async",
   "replica.behind": "behind",
   "replica.gone": "down",
   "replica.silent": "does not respond",

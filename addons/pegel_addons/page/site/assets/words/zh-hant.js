@@ -96,6 +96,7 @@ export const zh = {
 
   "replica.leader": "leader",
   "replica.follower": "follower",
+  "replica.async": "非同步",
   "replica.behind": "落後",
   "replica.gone": "不在了",
   "replica.silent": "沒有回應",
@@ -254,6 +255,9 @@ export const zh = {
   "cause.replica failed": "檔案損壞",
   "cause.the leader is slow": "前任 leader 一再拖延寫入",
   "cause.too slow": "跟不上進度",
+  "cause.the leader is asynchronous": "前任 leader 在這個 topic 的 async.brokers 之中",
+  "cause.stepped in": "寫入需要等待非同步副本",
+  "cause.stepped back": "其他同步中的副本已經足夠",
   "cause.caught up": "已追上進度",
   "cause.preferred": "副本清單的第一個優先擔任 leader",
   "cause.preferred is gone again": "原本要擔任 leader 的首選副本又離開了",
