@@ -347,3 +347,13 @@ def test_a_broker_that_is_down_may_get_replicas_but_does_not_count_as_in_sync(mo
         chosen(4)
     with pytest.raises(click.BadParameter, match="number of running brokers, 2"):
         chosen(3, 3)
+
+
+@pytest.mark.parametrize(
+    ("words", "why"),
+    [("4=15", "brokers are 1 to 3"), ("far=15", "far"), ("3=15 --tls", "one broker with --tls")],
+)
+def test_a_delay_for_one_broker_is_checked(words, why):
+    done = CliRunner().invoke(cli.bench, ["latency", "--delay-ms", *words.split()])
+    assert done.exit_code == 2
+    assert why in " ".join(done.output.split())

@@ -493,3 +493,23 @@ def test_a_forgotten_arbiter_option_does_no_harm(tmp_path):
     assert "only the first plan" in _plan(tmp_path, "a", "b", "--arbiter=new")
     shutil.rmtree(tmp_path / "new")
     assert "--voter 5@new:9093" in _notes(tmp_path, "a", "b", "--arbiter=new")
+
+
+def test_an_asynchronous_host_stays_so_also_with_more_brokers(tmp_path):
+    assert "writes do not wait for far" in _notes(tmp_path, "one", "two", "--async", "far")
+    assert {_settings(tmp_path, h)["async.brokers"] for h in ("one", "two", "far")} == {"3"}
+    assert not _plan(tmp_path, "--brokers", "2")
+    assert _settings(tmp_path, "one")["async.brokers"] == "3,103"
+    assert not _plan(tmp_path, "--async", "two")
+    assert _settings(tmp_path, "one")["async.brokers"] == "2,102"
+    assert (tmp_path / "cluster.properties").read_text().count("--async") == 1
+
+
+def test_an_asynchronous_host_that_gains_nothing_or_risks_records_is_refused(tmp_path):
+    assert "2 other hosts" in _plan(tmp_path, "one", "--async", "far")
+    assert "no broker" in _plan(tmp_path, "one", "two", "--arbiter", "far", "--async", "far")
+    assert not _plan(tmp_path, *HOSTS)
+    assert "no broker" in _plan(tmp_path, "--async", "typo")
+    with (tmp_path / "cluster.properties").open("a") as file:
+        file.write("min.insync.replicas=1\n")
+    assert "one disk only" in _plan(tmp_path, "--async", HOSTS[2])

@@ -197,6 +197,7 @@ class Recoveries:
     def ranking(self, proposed: ProposedState, key: PartitionKey) -> tuple[int, ...]:
         """Return all replicas, best log first. Replicas with an unknown log end come last."""
         state, ends = proposed.partition(key), self.ends(proposed, key)
+        async_brokers = proposed.async_brokers(key[0])
 
         def rank(replica: int) -> tuple[int, ...]:
             if (end := ends.get(replica)) is not None:
@@ -205,7 +206,7 @@ class Recoveries:
                 return 0, is_stale, -end.last_epoch, -end.end_offset, -end.start_offset
             return 1, replica not in state.last_known_elr[:1], replica in state.adding
 
-        return tuple(sorted(state.replicas, key=rank))
+        return tuple(sorted(state.replicas, key=lambda r: (rank(r), r in async_brokers)))
 
     def with_unused_epoch(
         self, proposed: ProposedState, election: PartitionChangeRecord

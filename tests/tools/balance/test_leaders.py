@@ -1,6 +1,7 @@
 """Leaders are even in each topic, and then in total."""
 
 import random
+from dataclasses import replace
 
 import pytest
 
@@ -67,3 +68,22 @@ def test_any_topics_get_even_leaders_with_one_plan(has_racks):
             counts = leads(brokers, after, name)
             assert max(counts) - min(counts) <= 1, (seed, name)
         assert not plan(brokers, after).moves, seed
+
+
+def test_an_asynchronous_broker_gets_no_leaderships():
+    brokers = [BrokerLoad(b) for b in (1, 2, 3)]
+
+    def planned(placed):
+        far = frozenset({3})
+        return plan(brokers, [replace(p, async_brokers=far) for p in topic("t", placed)])
+
+    assert not planned([[1, 2, 3], [3, 2, 1]] * 3).moves
+    assert [share.leaders for share in planned([[3, 1, 2]] * 6).after.values()] == [3, 3, 0]
+
+
+def test_no_partition_loses_its_near_follower_to_an_asynchronous_broker():
+    brokers = [BrokerLoad(b) for b in (1, 2, 3, 4)]
+    before = [replace(p, async_brokers=frozenset({3, 4})) for p in topic("t", [[1, 2, 3]] * 8)]
+    after = applied(plan(brokers, before), before)
+    assert all({1, 2} <= set(p.replicas) for p in after)
+    assert sum(4 in p.replicas for p in after) == 4

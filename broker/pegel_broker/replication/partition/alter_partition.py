@@ -92,7 +92,8 @@ class AlterPartitionManager:
         self._lagging: dict[LocalReplica, None] = {}
         self._lag_check_at = 0.0
         # The followers that are outside an ISR and have a ``Trouble``. The timer watches them,
-        # because an idle partition has no fetch that would let them rejoin.
+        # because an idle partition has no fetch that would let them rejoin. The same goes for those
+        # inside an ISR, once an asynchronous replica may have stepped in for them.
         self._kept_out: set[int] = set()
         # The partitions whose high watermark waits for a follower to join. The timer ends the wait.
         self._joining: dict[LocalReplica, None] = {}
@@ -320,8 +321,8 @@ class AlterPartitionManager:
             return None
         core, now, end = replica.core, self._clock.monotonic(), replica.log.log_end_offset
         in_use = bool(self._gone) and replica.is_in_use(self._clock.wall_ms())
-        outside = (follower for follower in state.followers if follower not in state.isr)
-        self._kept_out.update(f for f in outside if self._links.trouble(f, now))
+        watched = (f for f in state.followers if f not in state.isr or core.async_brokers)
+        self._kept_out.update(f for f in watched if self._links.trouble(f, now))
         if self._kept_out and self._look_timer is None:
             self._look_soon()
         wanted = core.wanted_isr(

@@ -67,7 +67,9 @@ def describe_steps(
     isr: tuple[int, ...],
     async_replicas: tuple[int, ...],
 ) -> str:
-    """Say which asynchronous replicas join or leave the ISR, for the partition's history."""
+    """Say what changes for the asynchronous replicas, for the partition's history."""
     joining = [f"writes now wait for broker {r}" for r in isr if r in old_async]
     leaving = [f"writes no longer wait for broker {r}" for r in async_replicas if r in old_isr]
-    return ", ".join(joining + leaving)
+    known = old_isr + old_async
+    back = [f"broker {r} follows asynchronously" for r in async_replicas if r not in known]
+    return ", ".join(joining + leaving + back)

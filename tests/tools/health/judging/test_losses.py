@@ -128,3 +128,13 @@ def test_the_clock_that_differs_from_most_is_reported_whoever_leads():
     assert off() == off(0) == off(0, 900, -900) == []
     assert off(0, 0, 600_000) == ["the clock of node 3 is 600 s ahead"]
     assert off(0, 600_000, 600_000) == ["the clock of node 1 is 600 s behind"]
+
+
+def test_a_site_of_asynchronous_replicas_cannot_take_over():
+    four = cluster(brokers=4)
+    sites = replace(four, brokers=tuple(replace(b, rack="ab"[b.node_id > 2]) for b in four.brokers))
+    t = topic(1, (1, 2, 3, 4), (1, 2, 3, 4))
+    semi = replace(t, partitions=(replace(t.partitions[0], async_replicas=(3, 4)),))
+    assert safe(foresee(sites, None, [t], {"t": 2}, by_rack=True)) == [1, 3]
+    assert safe(foresee(sites, None, [semi], {"t": 2}, by_rack=True)) == [3]
+    assert safe(foresee(sites, None, [semi], {"t": 2})) == [1, 2, 3, 4]
