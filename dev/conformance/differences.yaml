@@ -38,7 +38,7 @@ Several log directories:
 Feature levels:
   group: missing
   text: >-
-    `kafka-features` can change only `transaction.version`, `group.version`, `share.version` and Pegel's own `state.version`,
+    `kafka-features` can change only `transaction.version`, `group.version`, `share.version` and Pegel's own `state.version` and `replication.version`,
     which a cluster also raises automatically once all of its nodes support them. The others are fixed in each release; nodes of neighbouring releases work
     together automatically.
   where:
@@ -112,6 +112,13 @@ acks=all waits for the disks:
   where:
     "topics/*": ["CreateTopics: *.write.caching (only here)"]
 
+Writes can leave out distant brokers:
+  group: otherwise
+  text: >-
+    Replicas on [`async.brokers`](../concepts/semi-sync.md), which Kafka does not have, are listed as in sync, but are not elected.
+  where:
+    "topics/*": ["CreateTopics: *.async.brokers (only here)"]
+
 A share group's topic is created again:
   group: otherwise
   text: >-
@@ -167,7 +174,7 @@ A former leader without a rack keeps no waiting consumers:
   group: otherwise
   text: >-
     It serves the committed records that it has, and answers a fetch that would wait for more with
-    NOT_LEADER_OR_FOLLOWER, so that a consumer that has missed the leader change moves to the new leader.
+    NOT_LEADER_OR_FOLLOWER, so that a consumer that has missed the leader change moves to the new leader. A consumer that names a rack may stay.
   where: {}
 
 The request versions of Kafka 3.9 and of Kafka 4:

@@ -499,9 +499,9 @@ def test_an_asynchronous_host_stays_so_also_with_more_brokers(tmp_path):
     assert "writes do not wait for far" in _notes(tmp_path, "one", "two", "--async", "far")
     assert {_settings(tmp_path, h)["async.brokers"] for h in ("one", "two", "far")} == {"3"}
     assert not _plan(tmp_path, "--brokers", "2")
-    assert _settings(tmp_path, "one")["async.brokers"] == "3,103"
+    assert _settings(tmp_path, "one")["async.brokers"] == "3,1003"
     assert not _plan(tmp_path, "--async", "two")
-    assert _settings(tmp_path, "one")["async.brokers"] == "2,102"
+    assert _settings(tmp_path, "one")["async.brokers"] == "2,1002"
     assert (tmp_path / "cluster.properties").read_text().count("--async") == 1
 
 

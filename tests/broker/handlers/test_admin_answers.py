@@ -77,6 +77,7 @@ async def test_feature_levels_are_reported_if_the_client_can_read_them(version: 
         changeable = (
             "transaction.version",
             "group.version",
+            "replication.version",
             "share.version",
             "state.version",
         )  # see test_features.py

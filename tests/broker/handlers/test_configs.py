@@ -54,7 +54,11 @@ async def test_every_key_of_a_topic_is_described_with_its_source(version: int) -
             assert entries["cleanup.policy"].config_type == LIST
             assert all(c.documentation for c in result.configs)
         assert not any(c.is_sensitive for c in result.configs)
-        assert {c.name for c in result.configs if c.read_only} == {"fencing.lock", "write.caching"}
+        assert {c.name for c in result.configs if c.read_only} == {
+            "async.brokers",
+            "fencing.lock",
+            "write.caching",
+        }
 
 
 async def test_chosen_keys_and_missing_resources() -> None:

@@ -15,5 +15,10 @@ async def test_what_kafka_would_refuse_is_described_as_read_only_and_can_be_chan
         await client.create_topic("t", config={"cleanup.policy": "compact", "segment.bytes": size})
         await client.admin.alter_config("topic", "t", {"write.caching": "true"})
         found = {one.name: one for one in await client.admin.describe_config("topic", "t")}
-    assert {n for n in found if found[n].read_only} == {"write.caching", "fencing.lock", *more}
+    assert {n for n in found if found[n].read_only} == {
+        "async.brokers",
+        "write.caching",
+        "fencing.lock",
+        *more,
+    }
     assert found["write.caching"].value == "true"

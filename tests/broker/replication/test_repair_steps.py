@@ -124,7 +124,7 @@ class Broker:
             min_insync_replicas=2,
             may_fetch=False,
             is_withdrawn=False,
-            in_sync=False,
+            keeps_up=False,
         )
         # The replicas that the broker reports as offline, and those that the metadata lists.
         self.reported, self.listed = {KEY}, {KEY}
@@ -217,7 +217,7 @@ async def test_old_files_are_deleted_once_the_copy_is_in_sync_flushed_and_intact
     broker.put_in_service()
     broker.log.finding = None
     assert await broker.step() == []
-    broker.replica.in_sync = True
+    broker.replica.keeps_up = True
     failure = LogError(ErrorCode.KAFKA_STORAGE_ERROR, "failed")
     for mishap in failure, lambda: setattr(broker.log, "finding", "torn again"):
         broker.log.flush.side_effect = mishap

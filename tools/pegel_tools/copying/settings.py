@@ -26,8 +26,8 @@ ANY_TIMESTAMP = {
     "message.timestamp.after.max.ms": _LONG_MAX,
     "message.timestamp.difference.max.ms": _LONG_MAX,
 }
-# Settings that name brokers; they only limit a reassignment.
-_OF_BROKERS = ".replication.throttled.replicas"
+# The endings of settings that name brokers. In another cluster, the same ids are other brokers.
+_OF_BROKERS = (".replication.throttled.replicas", "async.brokers")
 
 # ``None`` removes a topic's own value, so that the brokers' default applies.
 Changes = Mapping[str, str | None]

@@ -65,6 +65,7 @@ LABELS = {
     "finding": (f"damaged replicas, at most {DAMAGED_NAMED_MAX}", DAMAGED_NAMED_MAX),
     "absent_broker": ("brokers that are down and still have replicas", 32),
     "slow_broker": ("brokers that are slow", 32),
+    "async_broker": ("brokers in async.brokers", 32),
     "node_id": ("one value", 1), "roles": ("one value", 1), "rack": ("one value", 1),
     "version": ("one value", 1), "python": ("one value", 1),
 }  # fmt: skip

@@ -365,12 +365,17 @@ class AlterPartitionManager:
     def _apply_result(self, replica: LocalReplica, result: AlterPartitionResult) -> None:
         core = replica.core
         if not result.error:
-            now = self._clock.monotonic()
+            now, state = self._clock.monotonic(), core.state
+            # A controller that has been rolled back to 0.9.0 ignores asynchronous replicas.
+            is_ignored = (
+                isinstance(state, Leader) and state.partition_epoch == result.partition_epoch
+            )
             core.on_isr_accepted(
                 now, result.leader_epoch, result.partition_epoch, result.isr, result.async_replicas
             )
             replica.advance()
-            self.consider(replica)
+            if not (is_ignored and core.async_brokers):
+                self.consider(replica)
             return
         _log.info(
             Event(

@@ -549,9 +549,10 @@ def _in_sync(p: PartitionDescription) -> str:
 
 
 def _print_topic(topic: TopicDescription, short: frozenset[TopicPartition]) -> None:
+    named = f"async.brokers={numbers(topic.async_brokers)}, " if topic.async_brokers else ""
     echo(
         f"{topic.name}: {counted(len(topic.partitions), 'partition')}, "
-        f"{counted(topic.replication, 'replica')}, "
+        f"{counted(topic.replication, 'replica')}, {named}"
         f"{_health(topic, short)}, id {topic.topic_id}"
     )
     rows = [
