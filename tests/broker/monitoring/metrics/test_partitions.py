@@ -19,7 +19,9 @@ from pegel_broker.replication.partition.replica import LocalReplica
 
 
 def _replicas(topic: str, number: int, state: object, *, end: int = 10) -> LocalReplica:
-    core = SimpleNamespace(topic=topic, partition=number, state=state, high_watermark=end)
+    core = SimpleNamespace(
+        topic=topic, partition=number, state=state, high_watermark=end, async_brokers=frozenset()
+    )
     log = SimpleNamespace(
         log_start_offset=0,
         log_end_offset=end,
@@ -42,7 +44,11 @@ def _leader(isr: tuple[int, ...], **ends: int) -> Leader:
 def _manager(replica: list[LocalReplica], topics: int = 1) -> ReplicaManager:
     stats = {f"t{i}": TopicStats(f"t{i}") for i in range(topics)}
     fake: Any = SimpleNamespace(
-        unsorted=lambda: list(replica), topic_stats=stats, stats=ReplicationStats(), held_up_by={}
+        unsorted=lambda: list(replica),
+        topic_stats=stats,
+        stats=ReplicationStats(),
+        held_up_by={},
+        clock=SimpleNamespace(monotonic=lambda: 0.0),
     )
     return cast(ReplicaManager, fake)
 
@@ -88,7 +94,7 @@ def test_transactions_that_delay_read_committed_consumers() -> None:
         header = BatchHeader(offset, 61, 0, 2, 0, 0x10, 0, 0, 1, producer, 0, 0, 1)
         local_replicas[one].log.producers.update(header, offset, written * 1000)
     manager = _manager(local_replicas)
-    manager.clock = SimpleNamespace(wall_ms=lambda: 100_000)  # type: ignore[assignment]
+    manager.clock = SimpleNamespace(wall_ms=lambda: 100_000, monotonic=lambda: 0.0)  # type: ignore[assignment]
     page = _page(manager)
     assert page["pegel_open_transactions"][0][1] == 3
     # The oldest one in each partition counts: consumers wait for no other.

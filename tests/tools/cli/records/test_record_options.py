@@ -21,6 +21,7 @@ async def test_a_format_tells_tombstones_from_empty_values():
             "a0@1 gone= -1 h=1",
             "b0@0 x= 0 ",
         ]
+        assert "no broker has a rack" in done.err
         assert (await run("consume a -o0 -n1 -f %R%s")).out == "\0\0\0\1v"
 
 
