@@ -123,8 +123,8 @@ def test_alerts_use_existing_series(stack: Stack) -> None:
         for name in re.findall(r"\b(?:pegel|process|kafka)_\w+|\b\w+:pegel_[\w:]+", rule["expr"])
     }
     assert len(names) > 25
-    # This cluster has no certificates, backups, damage, losses, failed jobs, slow broker, mirror or
-    # reassignment.
+    # This cluster has no certificates, backups, damage, losses, failed jobs, slow or asynchronous
+    # broker, mirror or reassignment.
     absent = {
         "pegel_certificate_expiry_timestamp_seconds",
         "pegel_controller_partition_reassigning",

@@ -247,6 +247,7 @@ class Truth:
             "Records that the slowest follower lacks, by leader": self.nodes(ANY, total=behind),
             "ISR changes": self.zeros("shrinks", "expands"),
             "Slow brokers": self.zeros("none"),
+            "Lag of asynchronous replicas": self.zeros("none"),
             "Replication bytes": self.nodes(ANY, "in", "out", total=about(copied)),
             "Committed data lost": Series({"truncations": 0}),
             "Oldest open transaction": self.nodes(0),
