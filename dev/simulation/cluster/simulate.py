@@ -60,7 +60,13 @@ from dev.simulation.cluster.progress import (
     write_one,
 )
 from dev.simulation.cluster.recovery import RECOVERY_SEEDS, has_recovery, run_recovery
-from dev.simulation.cluster.semi_sync import draw_semi_sync, operate, slow_down, still_awaited
+from dev.simulation.cluster.semi_sync import (
+    SEMI_SYNC_SEEDS,
+    draw_semi_sync,
+    operate,
+    slow_down,
+    still_awaited,
+)
 from dev.simulation.cluster.site_faults import LostMajority
 from dev.simulation.cluster.starvation import has_starvation, run_starvation
 from dev.simulation.cluster.thresholds import small_thresholds
@@ -418,25 +424,32 @@ def simulate(
         return replace(report, took=time.process_time() - began)
     with _collected_at_the_end():
         report = _simulate(seed, only, trace)
-        if not report.violations:
+        has_trials = seed not in SEMI_SYNC_SEEDS  # Their clusters have no asynchronous brokers.
+        if has_trials and not report.violations:
             report.violations += run_lease_trial(seed)
         if bit_rot.has_bit_rot(seed) and not report.violations:
             rotten = _simulate(seed, only, Trace(keep=keep_trace), rots=True)
             report.violations += [f"with bit rot: {line}" for line in rotten.violations]
             report.trace += rotten.trace
             report.damaged = rotten.damaged
-        if has_starvation(seed):
-            report.violations += run_starvation(seed)
-        if has_recovery(seed):
-            report.violations += [f"recovery: {line}" for line in run_recovery(seed).violations]
-        if has_applications(seed):
-            report.violations += run_applications(seed)
-        if (disaster := disaster_of(seed)) is not None:
-            report.violations += run_disaster(disaster, seed)
-        if seed in POWER_CUT_SEEDS and disaster != LOST_DIRECTORIES:
-            report.violations += run_disaster(LOST_DIRECTORIES, seed)
+        if has_trials:
+            report.violations += _other_histories(seed)
     report.took = time.process_time() - began
     return report
+
+
+def _other_histories(seed: int) -> Iterator[str]:
+    """Run the histories that some seeds add in clusters of their own, and yield the violations."""
+    if has_starvation(seed):
+        yield from run_starvation(seed)
+    if has_recovery(seed):
+        yield from (f"recovery: {line}" for line in run_recovery(seed).violations)
+    if has_applications(seed):
+        yield from run_applications(seed)
+    if (disaster := disaster_of(seed)) is not None:
+        yield from run_disaster(disaster, seed)
+    if seed in POWER_CUT_SEEDS and disaster != LOST_DIRECTORIES:
+        yield from run_disaster(LOST_DIRECTORIES, seed)
 
 
 @contextmanager
