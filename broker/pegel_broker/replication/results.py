@@ -155,6 +155,7 @@ class FetchPlan:
         "push",
         "rack",
         "read_committed",
+        "reader",
         "replica_epoch",
         "replica_id",
         "takes_unchecked",
@@ -174,6 +175,7 @@ class FetchPlan:
         may_stay_on_former_leader: bool = True,
         takes_unchecked: bool = False,
         push: Push | None = None,
+        reader: str = "",
     ) -> None:
         self.items = items
         self.max_wait_ms = max_wait_ms
@@ -183,6 +185,8 @@ class FetchPlan:
         self.replica_epoch = replica_epoch
         self.read_committed = read_committed
         self.rack = rack
+        # The consumer's address. Client ids cannot tell readers apart, as many keep the default.
+        self.reader = reader
         # Clients that report their rack can be redirected to a follower (Fetch v11, KIP-392).
         self.allow_follower = allow_follower
         # Whether a follower that has led keeps a consumer that has read all of its records.

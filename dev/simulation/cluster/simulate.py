@@ -60,6 +60,13 @@ from dev.simulation.cluster.progress import (
     write_one,
 )
 from dev.simulation.cluster.recovery import RECOVERY_SEEDS, has_recovery, run_recovery
+from dev.simulation.cluster.semi_sync import (
+    SEMI_SYNC_SEEDS,
+    draw_semi_sync,
+    operate,
+    slow_down,
+    still_awaited,
+)
 from dev.simulation.cluster.site_faults import LostMajority
 from dev.simulation.cluster.starvation import has_starvation, run_starvation
 from dev.simulation.cluster.thresholds import small_thresholds
@@ -135,6 +142,9 @@ class _Run:
         self.cluster = cluster = Cluster(seed, shape, trace)
         for machine in cluster.nodes.values():
             machine.disk.habits = draw_habits(seed)
+        self.semi_sync = draw_semi_sync(seed, shape.nodes)
+        if self.semi_sync is not None:
+            slow_down(cluster, self.semi_sync)
         self.checker = Checker(cluster)
         cluster.look = self.checker.step
         self.observer = Observer(cluster)
@@ -204,6 +214,9 @@ class _Run:
             loop, client, r = cluster.client("work-1")
             tasks.append(loop.start(hold_files(cluster, r)))
             tasks.append(loop.start(recreate_topic(cluster, client, r)))
+        if self.semi_sync is not None:
+            loop, client, r = cluster.client("work-1")
+            tasks.append(loop.start(operate(cluster, client, self.semi_sync, r)))
         if self.rot is not None:
             self.rot.schedule()
         schedule(cluster, self.chosen)
@@ -361,6 +374,11 @@ class _Run:
         self.checker.look()
         if self.broken is None:
             self._become_healthy()
+            if self.semi_sync is not None:
+                # A broker that has failed repeatedly gets no partitions during its probation.
+                what = "asynchronous replicas do not step back"
+                self._gets_on(what, 2 * STABLE_AFTER, lambda: still_awaited(cluster))
+                self._become_healthy()
             compare_files(cluster)
             check_quiet(cluster, self.advance)
             if has_stall(cluster.seed):
@@ -406,25 +424,32 @@ def simulate(
         return replace(report, took=time.process_time() - began)
     with _collected_at_the_end():
         report = _simulate(seed, only, trace)
-        if not report.violations:
+        has_trials = seed not in SEMI_SYNC_SEEDS  # Their clusters have no asynchronous brokers.
+        if has_trials and not report.violations:
             report.violations += run_lease_trial(seed)
         if bit_rot.has_bit_rot(seed) and not report.violations:
             rotten = _simulate(seed, only, Trace(keep=keep_trace), rots=True)
             report.violations += [f"with bit rot: {line}" for line in rotten.violations]
             report.trace += rotten.trace
             report.damaged = rotten.damaged
-        if has_starvation(seed):
-            report.violations += run_starvation(seed)
-        if has_recovery(seed):
-            report.violations += [f"recovery: {line}" for line in run_recovery(seed).violations]
-        if has_applications(seed):
-            report.violations += run_applications(seed)
-        if (disaster := disaster_of(seed)) is not None:
-            report.violations += run_disaster(disaster, seed)
-        if seed in POWER_CUT_SEEDS and disaster != LOST_DIRECTORIES:
-            report.violations += run_disaster(LOST_DIRECTORIES, seed)
+        if has_trials:
+            report.violations += _other_histories(seed)
     report.took = time.process_time() - began
     return report
+
+
+def _other_histories(seed: int) -> Iterator[str]:
+    """Run the histories that some seeds add in clusters of their own, and yield the violations."""
+    if has_starvation(seed):
+        yield from run_starvation(seed)
+    if has_recovery(seed):
+        yield from (f"recovery: {line}" for line in run_recovery(seed).violations)
+    if has_applications(seed):
+        yield from run_applications(seed)
+    if (disaster := disaster_of(seed)) is not None:
+        yield from run_disaster(disaster, seed)
+    if seed in POWER_CUT_SEEDS and disaster != LOST_DIRECTORIES:
+        yield from run_disaster(LOST_DIRECTORIES, seed)
 
 
 @contextmanager

@@ -66,6 +66,7 @@ LABELS = {
     "finding": (f"damaged replicas, at most {DAMAGED_NAMED_MAX}", DAMAGED_NAMED_MAX),
     "absent_broker": ("brokers that are down and still have replicas", 32),
     "slow_broker": ("brokers that are slow", 32),
+    "async_broker": ("brokers in async.brokers", 32),
     "node_id": ("one value", 1), "roles": ("one value", 1), "rack": ("one value", 1),
     "version": ("one value", 1), "python": ("one value", 1),
 }  # fmt: skip
@@ -242,6 +243,12 @@ offline_replicas = BROKER.gauge("offline_replicas", "Replicas whose log has fail
 replication_counters = BROKER.counters(ReplicationStats)
 lag_max = BROKER.gauge(
     "replica_fetch_lag_max_records", "Lag of the slowest follower of all partitions led here."
+)
+async_lag = BROKER.gauge(
+    "async_replica_lag_seconds",
+    "How far a broker in async.brokers is behind, in the worst of the partitions led here. Records "
+    "of these last seconds are not on its disk yet. Absent without such replicas.",
+    "async_broker",
 )
 reassignment_left = BROKER.gauge(
     "reassignment_remaining_bytes",
