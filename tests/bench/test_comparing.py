@@ -225,6 +225,7 @@ async def test_a_run_that_is_slower_than_the_saved_one_exits_with_code_3(tmp_pat
     # On a busy machine, the two new rounds may differ by more than their median.
     assert code == {"regression": 3, "in spread": 0}[verdicts["p50_ms"]]
     assert ("may be at most 10% worse" in err) == (code == 3)
+    assert "compared with the saved run" in err
 
 
 @pytest.mark.process

@@ -385,7 +385,7 @@ def _report(options: Shared, console: Console, bench: Bench) -> bool:
             (glance if at_a_glance else table).show(console, report)
             costs.show(console, report)
             goals.show(console, report)
-            changes.show(console, report)
+        changes.show(console, report)  # also with --json, because a pass may have caveats
         for path in filter(written.get, written):
             console.print(f"wrote {path}", highlight=False, markup=False)
     return all(written.values())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from statistics import median
@@ -72,16 +73,17 @@ def _pairs(report: Report) -> Iterator[tuple[list[Row], list[Row]]]:
 def _change(
     figure: Figure, saved: Sequence[Row], now: Sequence[Row], limit: float | None
 ) -> Change | None:
-    old, new = (
-        sorted(row.figures[figure.name] for row in rows if figure.name in row.figures)
-        for rows in (saved, now)
-    )
+    old, new = _values(saved, figure), _values(now, figure)
     if not old or not new or not median(old):
         return None
     change = median(new) / median(old) - 1
     spread = (_range(old) + _range(new)) / median(old)
     loss = change if figure.less_is_better else -change
-    if min(len(old), len(new)) < 2 or figure.at_least([*saved, *now]):
+    # A lower bound can prove only that its run has the higher figure.
+    is_in_doubt = (figure.at_least(saved) and change >= -spread) or (
+        figure.at_least(now) and change <= spread
+    )
+    if min(len(old), len(new)) < 2 or is_in_doubt:
         verdict = NO_VERDICT
     elif abs(change) <= spread:
         verdict = IN_SPREAD
@@ -90,6 +92,12 @@ def _change(
     else:
         verdict = REGRESSION if limit is not None and loss > limit else WORSE
     return Change(now[0], figure, median(old), median(new), change, spread, verdict)
+
+
+def _values(rows: Sequence[Row], figure: Figure) -> list[float]:
+    """The figure of each round, in ascending order. NaN is one that the system does not provide."""
+    found = (row.figures.get(figure.name, math.nan) for row in rows)
+    return sorted(value for value in found if not math.isnan(value))
 
 
 def _range(ordered: Sequence[float]) -> float:
@@ -140,8 +148,8 @@ def summary(report: Report) -> str:
     sentences = []
     if judged := len(verdicts) - verdicts.count(NO_VERDICT):
         sentences.append(
-            f"Of {judged} figures, {worse} got worse and {verdicts.count(BETTER)} better since "
-            f"{since}, by more than the spread of the rounds."
+            f"Of {judged} figure{'s' * (judged > 1)}, {worse} got worse and "
+            f"{verdicts.count(BETTER)} better since {since}, by more than the spread of the rounds."
         )
     if judged and (limit := report.max_regression) is not None:
         beyond = verdicts.count(REGRESSION) or "none"

@@ -53,6 +53,30 @@ def test_a_longer_latency_is_worse_but_fails_only_with_a_limit():
     assert not changes.misses(replace(found, max_regression=None))
 
 
+@pytest.mark.parametrize(
+    ("workload", "figure", "now", "bounded", "verdict"),
+    [
+        ("latency", "p99_ms", 900, ["now"], "regression"),
+        ("latency", "p99_ms", 50, ["now"], "no verdict"),
+        ("latency", "p99_ms", 900, ["saved"], "no verdict"),
+        ("latency", "p99_ms", 900, ["saved", "now"], "no verdict"),
+        ("highest-rate", "records_per_s", 50, ["saved"], "regression"),
+        ("highest-rate", "records_per_s", 50, ["now"], "no verdict"),
+    ],
+)
+def test_a_lower_bound_gets_the_verdict_that_it_proves(workload, figure, now, bounded, verdict):
+    found = compared([100, 100], [now, now], figure=figure, workload=workload)
+    for name in bounded:
+        for row in (found if name == "now" else found.saved).rows:
+            row.lower_bounds = [figure]
+    assert [one.verdict for one in changes.changes(found)] == [verdict]
+
+
+def test_a_figure_that_the_system_does_not_provide_is_not_compared():
+    unknown = [float("nan")] * 2
+    assert not changes.changes(compared(unknown, unknown, figure="cpu_ms_per_mb"))
+
+
 def test_a_limit_does_not_hold_if_the_runs_have_no_case_in_common():
     found = replace(compared([1, 1], [1, 1]), saved=run_of([1, 1], acks="1"))
     assert "nothing could be compared" in changes.misses(found)[0]
