@@ -100,6 +100,25 @@ def test_a_wrong_file_is_named(tmp_path, monkeypatch, name, text, advice):
     assert advice in done.output
 
 
+@pytest.mark.parametrize(
+    ("files", "advice"),
+    [
+        ({"pegel-jobs/a.yml": JOB, "pegel-jobs/b.yml": JOB}, "two jobs have the name shop"),
+        ({"pegel-jobs/a.yml": JOB.replace("shop", "'pegel'")}, "two jobs have the name pegel"),
+        (
+            {f"pegel-dashboards/{n}.json": f'{{"title": "{n}", "uid": "shop"}}' for n in "ab"},
+            'b.json has the "uid" of a.json',
+        ),
+    ],
+    ids=["own jobs", "job of Pegel", "copied dashboard"],
+)
+def test_a_name_that_is_taken_is_refused(tmp_path, monkeypatch, files, advice):
+    done = compose_with(tmp_path, monkeypatch, files)
+    assert done.exit_code == 1
+    assert advice in done.output
+    assert not list(tmp_path.glob("o/*"))
+
+
 def test_a_file_that_is_being_saved_is_not_loaded():
     loaded, reads = [], iter([{"a.yml": ""}, *[{"a.yml": "new"}] * 4])
     watcher = Watcher(own_files.RULES, {"a.yml": "old"}, loaded.append, lambda _: next(reads))

@@ -14,6 +14,7 @@ from pegel.text.parsing.addresses import parse_address
 from pegel_deploy.files import packaged
 from pegel_deploy.monitor import built_in_rules, grafana_settings, own_files
 from pegel_deploy.monitor.logins import PageLogin
+from pegel_deploy.monitor.processes import MonitorError
 
 BENCH = "localhost:9310"
 PORTS = {"prometheus": 9090, "grafana": 3000, "alertmanager": 9393, "exporter": 9308}
@@ -23,6 +24,7 @@ NODES_FILE = "prometheus/nodes.json"
 # The folders with the copies of the user's files. Grafana looks for dashboards in subfolders too.
 OWN_RULES, OWN_DASHBOARDS = f"prometheus/{own_files.RULES}", f"dashboards/{own_files.DASHBOARDS}"
 _OWN_JOBS = f"  # The jobs of {own_files.JOBS}:\n"
+_JOB_NAME = re.compile(r"""(?m)^  [- ] job_name: *["']?(.+?)["']? *(?: #.*)?$""")
 _PASSWORD_FILE = "password"  # Prometheus resolves it against the folder of its configuration
 # The name under which Docker Desktop's containers reach the host, including its loopback ports.
 _DESKTOP_HOST = "host.docker.internal"
@@ -131,9 +133,14 @@ def prometheus_yml(targets: Targets, *, discovers: bool = False) -> str:
 
 
 def with_own_jobs(text: str, jobs: Mapping[str, str]) -> str:
-    """Replace the user's jobs in a result of ``prometheus_yml``."""
+    """Replace the user's jobs in a result of ``prometheus_yml``. Raises MonitorError."""
     own = "".join(textwrap.indent(f"{each}\n", "  ") for each in jobs.values())
-    return text.partition(_OWN_JOBS)[0] + (_OWN_JOBS + own if own else "")
+    text = text.partition(_OWN_JOBS)[0] + (_OWN_JOBS + own if own else "")
+    names = _JOB_NAME.findall(text)
+    # With --compose, only the log of a container that does not start would tell this.
+    if doubled := [name for name in names if names.count(name) > 1]:
+        raise MonitorError(f"two jobs have the name {doubled[0]}: rename yours in {own_files.JOBS}")
+    return text
 
 
 def _job(name: str, addresses: Sequence[str]) -> list[str]:

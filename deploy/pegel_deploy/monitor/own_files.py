@@ -27,7 +27,7 @@ def read(kind: str, parent: Path = Path()) -> dict[str, str]:
     check = {JOBS: _list_of_jobs, DASHBOARDS: _dashboard}.get(kind, lambda text, _path: text)
     try:
         paths = sorted(folder.iterdir()) if folder.is_dir() else []
-        return {
+        files = {
             path.name: check(decode_text(path.read_bytes(), str(path)), path)
             for path in paths
             if path.suffix.lower() in _SUFFIXES[kind] and not path.name.startswith(".")
@@ -36,6 +36,9 @@ def read(kind: str, parent: Path = Path()) -> dict[str, str]:
         raise MonitorError(f"{error.filename} cannot be read: {error.strerror}") from None
     except UnicodeError as error:
         raise MonitorError(str(error)) from None
+    if kind == DASHBOARDS:
+        _check_uids(files, folder)
+    return files
 
 
 def _list_of_jobs(text: str, path: Path) -> str:
@@ -53,7 +56,7 @@ def _list_of_jobs(text: str, path: Path) -> str:
 
 
 def _dashboard(text: str, path: Path) -> str:
-    """Grafana would only log these mistakes, and a doubled uid stops all updates of dashboards."""
+    """Grafana would only log these mistakes."""
     try:
         board = json.loads(text)
     except ValueError as error:
@@ -62,9 +65,16 @@ def _dashboard(text: str, path: Path) -> str:
         raise MonitorError(
             f"{path} has no title: export the dashboard as JSON, in the classic model"
         )
-    if f"{board.get('uid')}.json" in packaged("dashboards"):
-        raise MonitorError(f'{path} has the "uid" of one of Pegel\'s dashboards: choose another')
     return text
+
+
+def _check_uids(dashboards: Mapping[str, str], folder: Path) -> None:
+    """Grafana stops all updates of dashboards if two of them have the same uid."""
+    owners = {Path(name).stem: "one of Pegel's dashboards" for name in packaged("dashboards")}
+    for name, text in dashboards.items():
+        uid = str(json.loads(text).get("uid") or "")
+        if uid and (owner := owners.setdefault(uid, name)) != name:
+            raise MonitorError(f'{folder / name} has the "uid" of {owner}: choose another')
 
 
 def described(kind: str, files: Mapping[str, str]) -> str:
