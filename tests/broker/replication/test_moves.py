@@ -23,6 +23,7 @@ from pegel_broker.replication.partition.throttle import (
     throttled_replicas,
 )
 from pegel_controller.metadata import records as r
+from pegel_controller.metadata.features import REPLICATION
 from pegel_controller.metadata.image import RESOURCE_BROKER
 
 VALUE = b"x" * 10_000
@@ -94,6 +95,22 @@ async def test_a_leader_limits_the_bytes_sent_to_throttled_replicas() -> None:
         limit(replicas, "leader", UNLIMITED)
         replicas.tell()
         await until(lambda: three.log.log_end_offset == 151)
+
+
+async def test_a_leader_does_not_throttle_an_asynchronous_replica_that_keeps_up() -> None:
+    """Kafka's tool for reassignments lists every leader as throttled."""
+    async with Replicas(3) as replicas:
+        replicas.alter = lambda _: None  # The ISR stays as this test commits it.
+        replicas.commit([r.FeatureRecord(REPLICATION, 1)])
+        replicas.create(1, 2, 3, async_brokers=3, min_insync_replicas=2)
+        replicas.configure(leader_replication_throttled_replicas="*")
+        move(replicas, isr=(1, 2), async_replicas=(3,))
+        limit(replicas, "leader", 1)
+        replicas.tell()
+        for _ in range(20):
+            await replicas.produce(1, VALUE)
+        await until(lambda: replicas.members[3].log.log_end_offset == 20)
+        assert not replicas.asked
 
 
 async def test_a_follower_limits_the_bytes_it_fetches() -> None:

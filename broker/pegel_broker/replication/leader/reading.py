@@ -335,7 +335,11 @@ class FollowerReader(FetchReader):
                 # The follower's disk is full, so send no records. Do an empty read anyway, because
                 # it returns an error if the follower's fetch offset has been deleted here.
                 self._add_records(number, item, replica.log, result, limit=item.fetch_offset)
-            elif is_awaited or not replica.throttled_as_leader:
+            elif (
+                is_awaited
+                or not replica.throttled_as_leader
+                or follower in core.state.async_replicas  # Like the ISR, these are not throttled.
+            ):
                 # A follower for which producers wait always gets the newest batches from memory,
                 # even if slow consumers have used up the memory that is allowed for responses.
                 self._add_records(
