@@ -79,6 +79,12 @@ def write_plan(
         )
     for_0_8 = package.name.startswith("pegel-0.8.")
     found = _Settings(output, plan, sync, async_hosts, earlier.brokers, for_0_8=for_0_8)
+    if settings.async_brokers(found.shared) and package.name.startswith(_WITHOUT_ASYNC):
+        raise PlanError(
+            f"{package.name} is older than async.brokers, so the cluster would refuse its nodes: "
+            f"first remove that setting from {SHARED_FILE}, and install the present release "
+            "without it on every host"
+        )
     wheel = package.read_bytes()
 
     output.mkdir(mode=0o700, parents=True, exist_ok=True)

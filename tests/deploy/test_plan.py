@@ -513,3 +513,12 @@ def test_an_asynchronous_host_that_gains_nothing_or_risks_records_is_refused(tmp
     with (tmp_path / "cluster.properties").open("a") as file:
         file.write("min.insync.replicas=1\n")
     assert "one disk only" in _plan(tmp_path, "--async", HOSTS[2])
+
+
+def test_a_rollback_is_refused_while_a_host_is_asynchronous(tmp_path):
+    output, wheel = tmp_path / "plan", tmp_path / "pegel-0.9.0-py3-none-any.whl"
+    assert not _plan(output, "one", "two", "--async", "far")
+    (planned,) = output.glob("*.whl")
+    shutil.copy(planned, wheel)
+    assert "first remove that setting" in _plan(output, "--package", str(wheel))
+    assert planned.exists()
