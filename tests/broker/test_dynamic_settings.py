@@ -118,7 +118,7 @@ def _lost_after(node: NodeUnderTest) -> float:
 # The setting, another value, and its effect. All settings that become a ``LogConfig`` share one row
 # function; ``tests/controller/config`` shows that logs use each of its fields.
 SETTINGS: dict[str, tuple[str, Callable[[NodeUnderTest], object]]] = {
-    "async.brokers": ("7", lambda n: _replicas(n).all_replicas()[0].core.async_brokers),
+    "async.brokers": ("1", lambda n: _replicas(n).all_replicas()[0].core.async_brokers),
     "compression.gzip.level": ("3", lambda n: _log(n).config),
     "compression.lz4.level": ("3", lambda n: _log(n).config),
     "compression.type": ("lz4", lambda n: _log(n).config),

@@ -31,18 +31,18 @@ def why_not_changed(proposed: ProposedState, records: Sequence[Record]) -> str:
     is_topic, name = change.resource_type == RESOURCE_TOPIC, change.resource_name
     if named is not None and named.value is not None and name and not is_topic:
         return f"Set {ASYNC_BROKERS} for the cluster or for a topic, not for one broker."
-    if named is not None and (named.value or "").strip() and (why := _why_too_early(proposed)):
+    if named is not None and (why := _why_not_named(proposed, named.value or "")):
         return why
     after = proposed.image.apply(records, proposed.image.index)
     if is_topic:
         if minimum is not None and minimum.value is None:
             return ""  # The topic is about to get the default minimum.
         return _why_unsafe(proposed, after, name)
-    if not async_brokers_of(after, "", proposed.static):
-        return ""
     for topic in sorted(after.topics_by_name):
         if why := _why_unsafe(proposed, after, topic):
             return why
+    if not async_brokers_of(after, "", proposed.static):
+        return ""
     is_one = _minimum(proposed, after, "") < AWAITED_MIN
     if is_one and (minimum or MIN_ISR not in Defaults.of(proposed).minimum_configs(3)):
         return f"{_ONE_DISK}: raise the cluster's {MIN_ISR}, which new topics get."
@@ -64,18 +64,27 @@ def why_not_created(
         is_chosen = MIN_ISR in given and topic not in INTERNAL_SETTINGS
         if not is_chosen or not async_brokers_of(proposed.image, "", proposed.static):
             return ""
-    elif named.strip() and (why := _why_too_early(proposed)):
+    elif why := _why_not_named(proposed, named):
         return why
     return _why_unsafe(proposed, proposed.image.apply(records, proposed.image.index), topic)
 
 
-def _why_too_early(proposed: ProposedState) -> str:
-    if level_of(proposed.image, REPLICATION) > 0:
+def _why_not_named(proposed: ProposedState, value: str) -> str:
+    """Return why this valid list of ids cannot take effect; else ""."""
+    if not value.strip():
         return ""
-    return (
-        f"{ASYNC_BROKERS} needs {REPLICATION} 1, which every broker and controller must support: "
-        f"upgrade them all, and if need be, run `pegel cluster features upgrade {REPLICATION}`."
-    )
+    if level_of(proposed.image, REPLICATION) <= 0:
+        return (
+            f"{ASYNC_BROKERS} needs {REPLICATION} 1, which every broker and controller must "
+            f"support: upgrade them all, and if need be, run "
+            f"`pegel cluster features upgrade {REPLICATION}`."
+        )
+    known = sorted(proposed.image.brokers)
+    for broker in map(int, value.split(",")):
+        if broker not in known:
+            ids = ", ".join(map(str, known))
+            return f"{ASYNC_BROKERS} names broker {broker}, but the brokers are {ids}."
+    return ""
 
 
 def _why_unsafe(proposed: ProposedState, image: MetadataImage, topic: str) -> str:

@@ -91,6 +91,19 @@ def test_whatever_could_leave_a_record_on_one_disk_is_refused():
     assert not h.create("pair", factor=2, min_insync_replicas="1").error  # It waits for both.
 
 
+def test_the_clusters_minimum_stays_while_a_topic_with_the_setting_inherits_it():
+    h = upgraded()
+    h.configure("min.insync.replicas", "2")
+    assert not h.create("t", async_brokers="3").error
+    assert "raise it for t," in refusal(h, "min.insync.replicas", "1")
+
+
+def test_an_id_that_no_broker_has_is_refused():
+    h = upgraded()
+    assert "broker 33, but the brokers are 1, 2, 3" in refusal(h, KEY, "2, 33")
+    assert "broker 4" in h.create("t", async_brokers="4").message
+
+
 @pytest.mark.parametrize("value", ["far", "-1", "3,", "1.5"])
 def test_only_ids_are_accepted(value):
     assert "ids of brokers" in refusal(upgraded(), KEY, value)
