@@ -41,6 +41,22 @@ def names(disk, part):
     return [path for path in sorted([*disk.files, *disk.directories]) if part in path]
 
 
+async def test_a_log_that_was_created_on_a_full_disk_holds_no_file_of_that_attempt_open():
+    harness, manager, _ = await filled(Habit.HOLDS_OPEN_FILES)
+
+    def full_once(call, path):
+        if call == "append" and path.endswith("partition.metadata"):
+            harness.disk.fault = None
+            raise OSError(errno.ENOSPC, "No space left on device")
+
+    harness.disk.fault = full_once
+    log = manager.create("new", 0, OTHER_ID)
+    log.append_as_leader(batch(), 0, NOW)
+    await until(lambda: log.stored_offset == 1 or log.offline)
+    assert (harness.disk.fault, log.offline) == (None, None)
+    await manager.close()
+
+
 @pytest.mark.parametrize("keeps_files", [False, True])
 @pytest.mark.parametrize("habit", REFUSING)
 async def test_a_log_is_deleted_and_made_again_while_a_file_is_open(habit, keeps_files):

@@ -6,6 +6,7 @@ import asyncio
 import errno
 import uuid
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import closing
 from functools import partial
 
 from pegel.protocol.errors import ErrorCode
@@ -438,9 +439,8 @@ class LogManager:
             mark_start(disk, log.folder, 0)
             if not disk.exists(metadata):
                 # The file is synced by ``mark_id``, or else before the log's first write.
-                file = disk.open(metadata, create=True)
-                file.append([data])
-                file.close()
+                with closing(disk.open(metadata, create=True)) as file:
+                    file.append([data])
 
         def made(_result: None) -> None:
             log.set_ready()
