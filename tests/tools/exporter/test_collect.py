@@ -13,6 +13,7 @@ import pytest
 from dev.support.fake_apis import on_list_offsets
 from dev.support.fake_broker import FakeCluster
 from pegel.client import AsyncClient
+from pegel.cluster.network.connection import Connection
 from pegel.config import ClientOptions
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
@@ -166,17 +167,17 @@ async def test_old_and_partly_upgraded_brokers(metadata: int) -> None:
 async def test_an_error_in_a_response_is_not_taken_for_an_empty_one(
     monkeypatch, api: ApiKey, unchecked: set[str]
 ) -> None:
-    async def ask(broker, request, *rest, **options):
-        response = await honest(broker, request, *rest, **options)
+    async def ask(connection, request, **options):
+        response = await honest(connection, request, **options)
         if request.api_key == api:
             refuse(response, ErrorCode.UNKNOWN_SERVER_ERROR)
         return response
 
     async with watched_cluster() as (_, client, watch):
         await _commit(client, 4, 10)
-        honest = client._cluster.pool.ask
+        honest = Connection.request
         with monkeypatch.context() as patch:
-            patch.setattr(client._cluster.pool, "ask", ask)
+            patch.setattr(Connection, "request", ask)
             assert (await watch.look()).unchecked == unchecked
         assert watch.errors
         assert (await watch.look()).unchecked == set()
