@@ -11,6 +11,8 @@ import time
 from collections import Counter
 from itertools import islice
 
+import uvloop
+
 import pegel
 from pegel.config import Compression
 from pegel.errors import PegelError
@@ -96,10 +98,6 @@ class _OwnProduce:
         if self._spec.rate > 0:
             # The only selector whose timeouts are exact to a microsecond.
             return asyncio.SelectorEventLoop(selectors.SelectSelector())
-        try:
-            import uvloop
-        except ImportError:
-            return asyncio.new_event_loop()
         return uvloop.new_event_loop()
 
     async def _work(self) -> None:

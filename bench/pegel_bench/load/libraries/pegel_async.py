@@ -7,6 +7,8 @@ from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import asynccontextmanager
 from typing import Any
 
+import uvloop
+
 import pegel
 from pegel_bench.load.access import access
 from pegel_bench.load.libraries.loop_lag import LoopLagMeter
@@ -104,12 +106,7 @@ def in_loop(work: _Work) -> Callable[[LibraryLoad, Meter], None]:
         await work(spec, meter)
 
     def run(spec: LibraryLoad, meter: Meter) -> None:
-        try:
-            import uvloop
-        except ImportError:
-            asyncio.run(watched(spec, meter))
-        else:
-            uvloop.run(watched(spec, meter))
+        uvloop.run(watched(spec, meter))
 
     return run
 
