@@ -18,6 +18,7 @@ from pegel_controller.config import (
     InvalidConfigError,
     default_value,
     parse,
+    topic_keys,
 )
 from pegel_controller.config.document import document
 from pegel_controller.config.group_keys import limits
@@ -47,6 +48,8 @@ def _read() -> tuple[set[str], set[str]]:
         for node in ast.walk(ast.parse(path.read_text())):
             if isinstance(node, ast.Constant) and isinstance(node.value, str):
                 strings.add(node.value)
+            elif isinstance(node, ast.Name) and node.id.isupper():  # a constant for a name
+                strings.add(str(getattr(topic_keys, node.id, "")))
             elif isinstance(node, ast.Attribute) and path != LOG_CONFIG:
                 attributes.add(node.attr)
     return strings, attributes
