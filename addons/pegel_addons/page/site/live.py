@@ -151,18 +151,17 @@ class Live:
 
     def join(self, viewer: Viewer) -> None:
         self._viewers.add(viewer)
-        if not self._start() and self._view.brokers:
+        self._start()
+        if self._view.brokers:
             viewer.send(self.whole())
         if self._trouble:
             viewer.send(event(trouble=self._trouble))
         viewer.send(event(undecided=self._undecided))
 
-    def _start(self) -> bool:
-        """Query the cluster from now on; False if that is already being done."""
-        if self._task is not None and not self._task.done():
-            return False
-        self._task = asyncio.get_running_loop().create_task(self._run(), name="live page")
-        return True
+    def _start(self) -> None:
+        """Query the cluster from now on, unless that is already being done."""
+        if not self.is_looking:
+            self._task = asyncio.get_running_loop().create_task(self._run(), name="live page")
 
     def leave(self, viewer: Viewer) -> None:
         self._viewers.discard(viewer)
@@ -195,10 +194,11 @@ class Live:
         """Run until there are no viewers; one may have joined while the clients were closing."""
         while self.is_watched:
             await self._watch()
+            # The next visitor may come hours later, and must not take this view for the present.
+            self._view, self._whole, self._verdict = View(), None, {}
+            self._news.clear()
 
     async def _watch(self) -> None:
-        self._view, self._whole, self._verdict = View(), None, {}
-        self._news.clear()
         # A connection's responses come in order, so one waiting for events would delay the others.
         try:
             clients = [self._open_client() for _ in range(5)]

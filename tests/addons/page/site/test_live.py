@@ -98,6 +98,23 @@ async def test_who_loads_the_page_again_sees_it_live() -> None:
     await live.close()
 
 
+async def test_a_later_visitor_is_not_shown_what_the_last_one_saw() -> None:
+    """The old view would show old leaders, and a rate for records that were written long ago."""
+    cluster = _Cluster()
+    cluster.may_close.set()
+    live, browser = Live(lambda: cast(AsyncClient, cluster), RealClock()), _Browser()
+    viewer = live.stream()
+    assert viewer is not None
+    viewer.on_reader(browser)
+    await browser.hear(b'"view"')
+    viewer.on_gone()
+    await cluster.closing.wait()
+    while live.is_looking:
+        await asyncio.sleep(0)
+    assert b'"view"' not in live.poll(-1)
+    await live.close()
+
+
 async def test_who_looks_on_hears_when_no_controller_leads() -> None:
     """The broker that is left goes on telling leaders and replicas in sync as they were."""
 
