@@ -485,6 +485,7 @@ async def test_several_load_generators_divide_the_partitions() -> None:
     ("options", "complaint"),
     [
         ("--set foo=1", "--set: unknown setting 'foo'"),
+        ("--set async.brokers=2", "--set: async.brokers names broker 2, but the brokers are 1"),
         ("--records 9000 --budget 1", "raise --budget"),
     ],
 )

@@ -21,6 +21,7 @@ from pegel_broker.node.server_command import (
     topic_option,
     until_eof_option,
 )
+from pegel_controller.config.topic_keys import ASYNC_BROKERS
 from pegel_controller.metadata.replication_defaults import DEFAULT_MIN_ISR
 from pegel_deploy.local_cluster.certificate_authority import certify, make_authority
 from pegel_deploy.local_cluster.detach import detach
@@ -275,6 +276,7 @@ def up(
             )
             if node_id == min(layout.nodes):
                 _check_replicas(configs[node_id], layout)
+                _check_async_brokers(found, layout)
                 _tell_dropped(before, found)
         note_shared_memory(directory)
         if changes_access or layout.replicas:
@@ -318,6 +320,17 @@ def _check_replicas(config: NodeConfig, layout: Layout) -> None:
             raise click.UsageError(
                 f"topic {name} is declared with {topic.replication_factor} replicas, but the "
                 f"cluster has only {counted(brokers, 'broker')}: leave the number out"
+            )
+
+
+def _check_async_brokers(settings: Mapping[str, str], layout: Layout) -> None:
+    """A node accepts any id in its file, so a mistyped one would silently have no effect."""
+    brokers = sorted(node_id for node_id, place in layout.nodes.items() if place.is_broker)
+    for named in settings.get(ASYNC_BROKERS, "").split(","):
+        if named.strip() and int(named) not in brokers:
+            raise click.UsageError(
+                f"{ASYNC_BROKERS} names broker {int(named)}, but the brokers are "
+                f"{', '.join(map(str, brokers))}"
             )
 
 
