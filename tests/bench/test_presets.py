@@ -88,6 +88,12 @@ def test_the_setup_keeps_its_released_types(planned, line, released):
     assert json.dumps({key: setup[key] for key in released}) == json.dumps(released)
 
 
+def test_the_setup_always_says_which_broker_is_delayed(planned):
+    """A comparison with a saved run names only the differences in what both runs state."""
+    assert planned("latency --delay-ms 3=15").setup["distant_broker"] == 3
+    assert planned("latency --delay-ms 15").setup["distant_broker"] is None
+
+
 def test_each_linger_of_a_list_gets_its_own_load(planned):
     found = planned("end-to-end --linger-ms 0,5ms,20")
     assert [load.linger_ms for load in found.loads] == found.setup["linger_ms"] == [0, 5, 20]

@@ -188,8 +188,7 @@ class Shared(_Clusters, _Results, _Defaults):
         """The command's own options, for the report."""
         others = _NOT_SETUP | Shared.headings().keys()
         found = {name: getattr(self, name) for name in self.headings() if name not in others}
-        distant = self.distant_broker
-        return found if distant is None else found | {"distant_broker": distant}
+        return found | {"distant_broker": self.distant_broker}
 
     @cached_property
     def distant_broker(self) -> int | None:

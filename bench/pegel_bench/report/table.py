@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from rich.console import Console
 from rich.text import Text
 
+from pegel_bench.report.changes import BETTER, NO_VERDICT, WORSE
 from pegel_bench.report.conditions import conditions
 from pegel_bench.report.figures import COLUMNS, HEADLINE, Figure, figure_of
 from pegel_bench.results.result import (
@@ -92,6 +93,7 @@ def ratio_rows(
                 if found is None:
                     continue
                 better = found.median < 1 if figure.less_is_better else found.median > 1
+                verdict = BETTER if better else WORSE
                 lines.append(
                     [
                         workload,
@@ -101,7 +103,7 @@ def ratio_rows(
                         f"{found.median:.2f}",
                         f"{found.low:.2f}-{found.high:.2f}",
                         str(found.rounds),
-                        "better" if better else "worse",
+                        verdict if found.rounds > 1 else NO_VERDICT,
                     ]
                 )
     return lines
@@ -120,10 +122,11 @@ def show(console: Console, report: Report) -> None:
         right = range(keys, len(headings) - 1)
         show_table(console, headings, lines, title=title, right=right, keys=keys, verdict=True)
     if ratios := ratio_rows(report):
+        colours = {BETTER: "green", WORSE: "yellow"}
         show_table(
             console,
             ("workload", "case", "figure", "targets", "ratio", "range", "rounds", ""),
-            [[*r[:-1], Text(r[-1], "green" if r[-1] == "better" else "yellow")] for r in ratios],
+            [[*r[:-1], Text(r[-1], colours.get(r[-1], "dim"))] for r in ratios],
             title="ratios, round by round: median and range",
             right=(4, 5, 6),
             keys=3,

@@ -18,6 +18,7 @@ from pegel.errors import ConnectionFailedError, NoTokenError, PegelError, is_shu
 from pegel.protocol.build import BUILD
 from pegel.runtime.version import current_version
 from pegel.testing import ClusterError, LocalCluster
+from pegel.text.plurals import counted
 from pegel_bench.load.access import access
 from pegel_bench.load.blocking_client import BlockingClient
 from pegel_bench.load.encryption import authority, encrypt_all
@@ -199,7 +200,8 @@ def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     apart = "" if plan.delay_ms is None else f", with a delay of {plan.delay_ms:g} ms each way"
     if plan.distant_broker is not None:
         apart += f" for broker {plan.distant_broker}"
-    say(f"starting {plan.brokers} Pegel brokers ({BUILD}){' without syncs' * plan.no_sync}{apart}")
+    brokers = counted(plan.brokers, "Pegel broker")
+    say(f"starting {brokers} ({BUILD}){' without syncs' * plan.no_sync}{apart}")
 
     def make() -> LocalCluster:
         both, arbiters, observers = plan.nodes

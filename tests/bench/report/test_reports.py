@@ -119,6 +119,11 @@ def test_ratios_are_computed_by_round() -> None:
     ]
 
 
+def test_the_ratio_of_a_single_round_gets_no_verdict() -> None:
+    (line,) = ratio_rows(report(row("pegel", 1, 100), row("kafka", 1, 50)))
+    assert line[4:] == ["2.00", "2.00-2.00", "1", "no verdict"]
+
+
 def test_an_unfinished_gap_is_a_lower_bound_and_has_no_ratio() -> None:
     """Runs with Kafka are longer: the ratio would be that of the durations."""
 
