@@ -59,7 +59,7 @@ CAUSES: Mapping[str, str] = {
     Reason.STEPPED_IN: "an asynchronous replica is needed",
     Reason.STEPPED_BACK: "enough other replicas are in sync",
     Reason.CAUGHT_UP: "it has caught up",
-    Reason.PREFERRED: "it is the preferred leader, the first replica in the list",
+    Reason.PREFERRED: "it is the preferred leader",
     Reason.PREFERRED_IS_GONE_AGAIN: "the replica that was to take over became unavailable",
     Reason.CALLED_OFF: "the replica that was to take over lacked records, or was impaired",
     Reason.RETURNED: "a replica that may lead is running again",
