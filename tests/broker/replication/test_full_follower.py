@@ -62,6 +62,14 @@ async def test_a_full_follower_of_an_idle_leader_is_quiet() -> None:
         assert await _fetches_beyond_a_few_a_second(replicas) <= 0
 
 
+async def test_a_full_follower_that_is_behind_is_quiet(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(copying, "NO_ROOM_BACK_OFF", 0.001)
+    async with Replicas(2, fetch_wait_max_ms=300) as replicas:
+        await _with_full_follower(replicas, behind=3)
+        await turns()
+        assert await _fetches_beyond_a_few_a_second(replicas) <= 0
+
+
 async def test_a_full_follower_is_not_sent_the_same_records_again(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

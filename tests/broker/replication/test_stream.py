@@ -125,16 +125,16 @@ async def test_the_high_watermark_reaches_a_follower_after_the_last_push(monkeyp
         await until(lambda: follower.high_watermark == 2)
 
 
-@pytest.mark.parametrize("next_size", [None, 10, 600_000], ids=["nothing", "push", "response"])
-async def test_a_lost_push_is_fetched_again_whatever_follows_it(next_size):
+@pytest.mark.parametrize("following", ["nothing", "a push", "a response"])
+async def test_a_lost_push_is_fetched_again_whatever_follows_it(following):
     async with Replicas(2) as replicas:
         leader, follower = await _begin(replicas)
         (fetcher,) = follower.manager._fetchers._fetchers.values()
         with patch.object(fetcher._leader, "_on_push") as lose:
             answers = [replicas.produce(1, b"lost")]
             await until(lambda: lose.called or answers[0].done())
-        if next_size:
-            answers.append(replicas.produce(1, bytes(next_size)))
+        if following != "nothing":
+            answers.append(replicas.produce(1, bytes(10 if following == "a push" else 600_000)))
         assert not any(result.error for result in await asyncio.gather(*answers))
         assert await follower.content() == await leader.content()
 

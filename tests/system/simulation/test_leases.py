@@ -41,7 +41,12 @@ def test_a_controller_that_may_have_been_replaced_grants_no_lease() -> None:
         while controller.raft.lease_valid(machine.clock.monotonic()):
             told.pass_time(0.005)
         assert controller.active
-        request = HeartbeatRequest(active, session.broker_epoch, session.applied_index)
+        request = HeartbeatRequest(
+            active,
+            session.broker_epoch,
+            session.applied_index,
+            features=session._registration.features,  # A change of them would need a commit.
+        )
 
         async def ask() -> None:
             with pytest.raises(RpcRefusedError) as refused:
