@@ -399,6 +399,24 @@ tests:
       - expr: 'count(ALERTS{alertname="PegelSlowBroker",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
+  - name: PegelAsyncReplicaBehind
+    interval: 15s
+    input_series:
+      - series: 'pegel_async_replica_lag_seconds{cluster="c",job="pegel",instance="a",async_broker="3"}'
+        values: '0.03x79 12x119 0.03x200'
+    promql_expr_test:
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
+        eval_time: 92m
+        exp_samples: [{labels: '{}', value: 0}]
+      - expr: 'count(ALERTS{alertname="PegelAsyncReplicaBehind",alertstate="firing"})'
+        eval_time: 45m
+        exp_samples: [{labels: '{}', value: 1}]
   - name: PegelIsrFlapping
     interval: 15s
     input_series:
@@ -417,24 +435,6 @@ tests:
         eval_time: 92m
         exp_samples: [{labels: '{}', value: 0}]
       - expr: 'count(ALERTS{alertname="PegelIsrFlapping",alertstate="firing"})'
-        eval_time: 45m
-        exp_samples: [{labels: '{}', value: 1}]
-  - name: PegelAsyncReplicaBehind
-    interval: 15s
-    input_series:
-      - series: 'pegel_async_replica_lag_seconds{cluster="c",job="pegel",instance="a",async_broker="3"}'
-        values: '0.03x79 12x119 0.03x200'
-    promql_expr_test:
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
-        eval_time: 15m
-        exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
-        eval_time: 45m
-        exp_samples: [{labels: '{}', value: 1}]
-      - expr: 'count(count by (alertname) (ALERTS{alertstate="firing",cluster!=""})) or vector(0)'
-        eval_time: 92m
-        exp_samples: [{labels: '{}', value: 0}]
-      - expr: 'count(ALERTS{alertname="PegelAsyncReplicaBehind",alertstate="firing"})'
         eval_time: 45m
         exp_samples: [{labels: '{}', value: 1}]
   - name: PegelPreferredLeaderImbalance
