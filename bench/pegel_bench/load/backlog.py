@@ -22,7 +22,7 @@ _BUSY = 0.9
 
 
 class CatchUp:
-    """The group has a process of its own, or the load would wait for the group's decoding."""
+    """Reads in a separate process, so that decoding the backlog does not delay the writes."""
 
     def __init__(self, spec: EndToEndLoad) -> None:
         self._spec = replace(

@@ -84,7 +84,7 @@ class Bench:
     costs: bool = False
     # Precedes the case of every row: distinguishes the sections of one run.
     context: dict[str, Any] = field(default_factory=dict)
-    # Follows the case of every row: distinguishes the clusters of one run.
+    # What tells this cluster from the run's other clusters. It is added to each row's case.
     cluster_case: dict[str, Any] = field(default_factory=dict)
     # The most that the user lets one load write.
     budget_bytes: int | None = None

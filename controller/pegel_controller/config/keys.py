@@ -163,7 +163,7 @@ _REPLICAS = re.compile(r"[0-9]+:[0-9]+")
 
 
 def broker_ids(value: Value) -> str:
-    """A check: each item is the id of a broker."""
+    """Return "" if each item of the list can be a broker's id; otherwise, what to write."""
     assert isinstance(value, list)
     is_valid = all(re.fullmatch("[0-9]{1,10}", item) for item in value)
     return "" if is_valid else "write the ids of brokers, such as 3 or 4,5"

@@ -47,7 +47,7 @@ class ReplicaColumns:
     isr_size: list[int] = field(default_factory=list)
     min_isr: list[int] = field(default_factory=list)
     lag: list[int] = field(default_factory=list)
-    # For each asynchronous broker, when the replica that lags most was last caught up.
+    # By asynchronous broker: the time at which its slowest replica was last caught up.
     async_caught_up_at: dict[int, float] = field(default_factory=dict)
 
     def add(self, local_replicas: Sequence[LocalReplica]) -> None:
