@@ -160,7 +160,7 @@ async def test_a_hung_disk_without_writes_is_detected_by_its_reads() -> None:
     await manager.close()
 
 
-async def test_flush_messages_and_flush_ms() -> None:
+async def test_flush_messages_syncs_after_that_many_records() -> None:
     harness = Harness()
     manager = await harness.manager(config(write_caching=True, flush_messages=10))
     log = manager.create("t", 0, TOPIC_ID)
@@ -175,11 +175,27 @@ async def test_flush_messages_and_flush_ms() -> None:
     await settle(log)
     assert calls.count(sync) == 1
     assert log.recovery_point == 10
-    log.update_config(config(write_caching=True, flush_ms=1))
+    await manager.close()
+
+
+@pytest.mark.parametrize("is_due_before_the_write", [False, True])
+async def test_flush_ms_makes_a_record_durable(is_due_before_the_write: bool) -> None:
+    """A sync that is due before the write takes the journal, and leaves the recovery point."""
+    harness = Harness()
+    manager = await harness.manager(config(write_caching=True, flush_ms=1))
+    log = manager.create("t", 0, TOPIC_ID)
+    await drain()
+    durability = log.state.durability
+    if is_due_before_the_write:
+        harness.queues.hold("log-write")
     log.append_as_leader(batch(), 0, NOW)
-    await settle(log)
-    while log.recovery_point < 11:
-        await asyncio.sleep(0.001)
+    while durability.required_offset < 1:
+        await asyncio.sleep(0)
+    harness.queues.release("log-write")
+    await drain()
+    harness.lose_power()
+    manager, log = await reopen(harness.disk, page_cache_lost=True)
+    assert log.log_end_offset == 1
     await manager.close()
 
 
