@@ -133,7 +133,8 @@ def _refusing_acks_all(node: NodeComponents) -> int:
     for one in [] if node.replicas is None else node.replicas.unsorted():
         state = one.core.state
         if isinstance(state, Leader):
-            takes = accepted(state.keeping_up, one.min_insync_replicas, state.replication_factor)
+            in_sync = state.count_keeping_up
+            takes = accepted(in_sync, one.min_insync_replicas, state.replication_factor)
             refusing += takes is Accepted.WITHOUT_ALL
     return refusing
 

@@ -75,7 +75,7 @@ class ReplicaColumns:
         if producers.unstable.first_offset is not None:
             self._add_transactions(producers)
         self.replicas.append(state.replication_factor)
-        self.isr_size.append(state.keeping_up)
+        self.isr_size.append(state.count_keeping_up)
         self.min_isr.append(min(replica.min_insync_replicas, state.replication_factor or 1))
         ends = [progress.log_end_offset for progress in list(state.followers.values())]
         self.lag.append(max(self.log_end[place] - max(min(ends), 0), 0) if ends else 0)

@@ -78,7 +78,7 @@ class Authority:
             return LEASED
         # Usually the controller's node has died. If the ISR cannot spare that node's replica, a
         # write with acks=1 would fail if it waited for the ISR.
-        return DOUBTED if state.keeping_up > replica.min_insync_replicas else AT_MINIMUM
+        return DOUBTED if state.count_keeping_up > replica.min_insync_replicas else AT_MINIMUM
 
     # -- the broker as a whole
 
