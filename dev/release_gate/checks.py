@@ -30,7 +30,6 @@ def _produce_and_consume(installation: Installation) -> None:
     with _reader(installation) as reader:
         reader.take(Run(0, "pegel up"))
         _follow_readme(installation, reader, "Produce and consume")
-        _follow_readme(installation, reader, "Kill a leader")
 
 
 def _bench(installation: Installation) -> None:

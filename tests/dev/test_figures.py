@@ -76,7 +76,8 @@ def test_the_pages_include_every_table():
     readme, page = (path.read_text(encoding="utf-8") for path in publish.PAGES)
     assert "<!-- figures: summary -->" in readme
     assert "<!-- figures: rebuild -->" in page
-    assert [name for name in (*TABLES, "run") if f"<!-- figures: {name} -->" not in page] == []
+    names = (*TABLES, "run", "tally")
+    assert [name for name in names if f"<!-- figures: {name} -->" not in page] == []
     ElementTree.parse(publish.PLOT)
 
 
@@ -182,43 +183,48 @@ def test_a_short_burst_before_a_part_is_waited_out(monkeypatch, busy_looks, is_r
     assert bool(command._wait_for_quiet()) is is_refused
 
 
-def test_the_summary_stays_short_and_links_each_loss_even_if_pegel_loses_everything():
+def summary_rows(result):
+    page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result)
+    return [line for line in page.splitlines() if line.startswith("|")][2:]
+
+
+def test_the_summary_stays_short_and_the_tally_links_each_loss_even_if_pegel_loses_everything():
     lost = {
         f.key: ([0.5 if f.more_is_better else 2.0], *[[1.0]] * (len(f.systems) - 1))
         for f in FIGURES
     }
     lost["read"] = ([0.1], [1.0])
-    page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result_with(**lost))
-    rows = [line for line in page.splitlines() if line.startswith("|")][2:]
-    assert len(rows) == sum(figure.is_headline for figure in FIGURES) + 1
-    assert re.findall(r"acks=(\w+)", "".join(rows[:3])) == ["0", "1", "all"]
-    links = dict(re.findall(r"\[(.+)\]\(.+#[\w-]+\)(?: \((\d+) comparisons)?", page))
+    result = result_with(**lost)
+    rows, tally = summary_rows(result), tables.tally(result)
+    assert len(rows) == 8
+    assert re.findall(r"acks=(\w+)", "".join(rows[1:4])) == ["0", "1", "all"]
+    links = dict(re.findall(r"\[(.+)\]\(#[\w-]+\)(?: \((\d+) comparisons)?", tally))
     assert sum(int(count or 1) for count in links.values()) == len(FIGURES)
 
 
-@pytest.mark.parametrize("worst", ["tools-write-cpu", "start"])
+@pytest.mark.parametrize("worst", ["tools-write-cpu", "memory"])
 def test_the_summary_ends_with_the_worst_loss_to_kafka_and_has_it_once(worst):
     result = result_with(
         read=([1.0], [2.0]), client_send=([1.0], [9.0], [9.0]), **{worst: ([3.0], [1.0])}
     )
-    page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result)
-    rows = [line for line in page.splitlines() if line.startswith("|")]
-    assert [row for row in rows if "**" in row] == rows[-1:]
+    rows = summary_rows(result)
+    assert [row for row in rows if row.endswith("** |")] == rows[-1:]
     assert BY_KEY[worst].title in rows[-1]
+    assert "(without syncs)" in rows[-1]
 
 
-def test_pegels_defaults_get_a_column_and_count_for_no_verdict():
+def test_the_summary_has_pegels_defaults_but_verdicts_compare_like_for_like():
     rows = rows_of_one_round()
     rows += [replace(row, target="defaults") for row in rows if row.target == "pegel"]
     result = result_with()
-    result.runs[0].figures.update(values_of(rows, 1, [BY_KEY["start"], BY_KEY["memory"]]))
+    result.runs[0].figures.update(values_of(rows, 1, [BY_KEY["memory"]]))
     result.figures["memory"]["defaults"][0] = 500.0
-    page = tables.fill("<!-- figures: summary -->\n<!-- end -->", result)
+    assert summary_rows(result)[-1] == "| memory per broker after load | 500 MB | **50 MB** |"
+    page = tables.fill("<!-- figures: footprint -->\n<!-- end -->", result)
     assert "| | Pegel | Pegel with `write.caching` | Apache Kafka | like for like," in page
-    assert "survives a power cut of all nodes | **yes** | no | no |" in page
     assert "MB | 500 (500 to 500) | 50 (50 to 50) | 50 (50 to 50) | about equal |" in page
-    assert "acks=0, in MB/s | not measured | 1.0 (" in page
-    assert "loses 0" in page
+    assert "three brokers, in s | not measured | 1.0 (" in page
+    assert "loses 0" in tables.tally(result)
 
 
 def test_only_a_clear_advantage_counts_as_a_win():
@@ -337,11 +343,11 @@ def test_a_table_that_was_edited_by_hand_is_written_again():
     assert filled.endswith("<!-- end -->\nafter\n")
 
 
-def test_the_summary_has_every_figure_in_which_pegel_loses():
+def test_the_tally_has_every_figure_in_which_pegel_loses():
     result = result_with(
         read=([100.0], [150.0]), tools_write_cpu=([6.0], [3.0]), tools_read=([9.0], [3.0])
     )
-    assert re.findall(r"\[(.+)\]\(.+#(.+)\)", tables.tally(result)) == [
+    assert re.findall(r"\[(.+)\]\(#(.+)\)", tables.tally(result)) == [
         (BY_KEY["read"].title, "batches"),
         (BY_KEY["tools-write-cpu"].title, "with-kafkas-own-load-tools"),
     ]
@@ -351,7 +357,7 @@ def test_the_summary_has_every_figure_in_which_pegel_loses():
     assert "**2.0 × more**" in text
 
 
-def test_the_summary_names_variants_of_a_loss_once():
+def test_the_tally_names_variants_of_a_loss_once():
     moves = "history-move-s_per_gb", "history-far-move-s_per_gb"
     result = result_with(**dict.fromkeys(moves, ([9.0], [3.0])))
     assert re.search(r"loses at \[moving replicas\]\S+ \(2 comparisons\)\.$", tables.tally(result))

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 
 ACKS = ("0", "1", "all")
 BATCH_BYTES = {"16 KB": 16_384, "1 MB": 1_000_000}
+BACKLOG_BYTES = 500_000_000
 ROUND_TRIP_MS = 20  # of the distant move, and between distant brokers
 # Who is compared: the names in the bench, and in the tables. Ours comes first.
 BROKERS = {"pegel": "Pegel with `write.caching`", "kafka": "Apache Kafka"}
@@ -109,7 +110,7 @@ class Figure:
         name: the figure of such a row.
         scale: converts that value to ``unit``.
         better, worse: the words for a system whose figure is better or worse.
-        is_headline: it is a row of the README's table.
+        is_headline: the figure is a row of the README's table, which also has the worst loss.
         phrase: its name in a sentence, if the title does not fit there. Variants share one.
     """
 
@@ -188,7 +189,6 @@ def _application(name: str) -> tuple[Figure, ...]:
             f"{name}-p50",
             f"{title}: median delivery",
             name="consumed_p50_ms",
-            is_headline=name == "services",
             phrase=f"the median delivery {trait}",
         ),
         figure(
@@ -217,8 +217,19 @@ def _deployment(name: str, load: Application) -> Figure:
         {"load": name},
         "p50_ms",
         "ms",
-        is_headline=True,
         phrase=f"acks=all {load.trait}",
+    )
+
+
+def _beside_backlog(acks: str, name: str, words: str) -> Figure:
+    return Figure(
+        f"backlog-acks-{acks}-{name}",
+        f"acks={acks}: {words}",
+        "backlog",
+        {"acks": acks},
+        name,
+        "ms",
+        phrase="live records beside a backlog",
     )
 
 
@@ -299,8 +310,28 @@ TABLES: dict[str, tuple[Figure, ...]] = {
         for percentile, words in (("p50", "median"), ("p99", "99th percentile"))
     ),
     "deployments": (_deployment("distant", DISTANT), _deployment("synced", SYNCED)),
+    "backlog": (
+        Figure(
+            "backlog-catch-up",
+            f"a new group catches up with {BACKLOG_BYTES // 10**6} MB",
+            "backlog",
+            {"acks": "all"},
+            "catch_up_s",
+            "s",
+            phrase="catching up with a backlog",
+        ),
+        *(
+            _beside_backlog(acks, name, words)
+            for acks in ACKS
+            for name, words in (
+                ("before_consumed_p50_ms", "median delivery before the catch-up"),
+                ("during_consumed_p50_ms", "median delivery during the catch-up"),
+                ("during_consumed_p99_ms", "99th percentile during the catch-up"),
+            )
+        ),
+    ),
     "history": (
-        replace(_replay("replay", "single records"), is_headline=True),
+        _replay("replay", "single records"),
         _replay("idempotent-replay", _IDEMPOTENT),
         _live_write("live-replay", "a replay"),
         SINGLE_MOVE,
@@ -368,7 +399,6 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             {"with": "just started"},
             "ready_s",
             "s",
-            is_headline=True,
         ),
         Figure(
             "memory",
@@ -390,6 +420,7 @@ SECTIONS = {
     "applications": "applications",
     "single": "single-records",
     "deployments": "distant-brokers-and-synced-writes",
+    "backlog": "a-backlog",
     "history": "a-history-of-single-records",
     "kafka-tools": "with-kafkas-own-load-tools",
     "failures": "failures",

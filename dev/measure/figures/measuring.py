@@ -13,6 +13,7 @@ from dev.measure.figures.applications import applications
 from dev.measure.figures.catalogue import (
     ACKS,
     APPLICATIONS,
+    BACKLOG_BYTES,
     BATCH_BYTES,
     CLIENTS,
     DEFAULTS,
@@ -29,7 +30,7 @@ from dev.measure.figures.kafka_tools import kafka_tools
 from dev.measure.figures.memory import level_memory
 from dev.measure.figures.result import PEGEL, still_improve
 from pegel.errors import PegelError
-from pegel_bench.load.spec import LibraryLoad, ProbeLoad, ProduceLoad, records_in
+from pegel_bench.load.spec import EndToEndLoad, LibraryLoad, ProbeLoad, ProduceLoad, records_in
 from pegel_bench.results.result import Report, Row
 from pegel_bench.run.bench import Bench, Watcher
 from pegel_bench.run.fleet import Interrupt
@@ -39,6 +40,7 @@ from pegel_bench.systems.targets import Plan, Target, kill_own, targets
 from pegel_bench.workloads.baseline import TOPIC_CONFIG
 from pegel_bench.workloads.clients import clients
 from pegel_bench.workloads.consume import consume
+from pegel_bench.workloads.end_to_end import end_to_end
 from pegel_bench.workloads.failover import failover
 from pegel_bench.workloads.footprint import footprint
 from pegel_bench.workloads.impaired import NO_MAJORITY, SLOW_BROKER, impaired
@@ -55,6 +57,9 @@ _READ_MEGABYTES = 300.0
 # Kafka's load tools get this many records for each second of a round.
 _TOOL_RECORDS = 700_000
 _CLIENT_RECORDS = 100_000  # likewise
+# With smaller records, the new group's client would limit the time to catch up.
+_BACKLOG_RECORD_BYTES = 1000
+_BACKLOG_RATE = 1000.0  # live records per second
 _FAULT_RATE = 100.0  # writes per second beside a fault
 _FAILOVER_SECONDS = 20.0  # Kafka needs that long, and the picture shows both for the same time
 
@@ -137,6 +142,17 @@ def _services(bench: Bench, spec: ProduceLoad) -> None:
     failover(bench, probing, ["kill"], ["raw"])
 
 
+def _backlog(bench: Bench, spec: ProduceLoad) -> None:
+    load = replace(
+        EndToEndLoad.like(spec),
+        record_bytes=_BACKLOG_RECORD_BYTES,
+        rate=_BACKLOG_RATE,
+        in_flight=1,
+        backlog_bytes=BACKLOG_BYTES,
+    )
+    end_to_end(bench, load, ACKS, ["pegel"])
+
+
 def _clients(bench: Bench, spec: ProduceLoad) -> None:
     load = replace(
         LibraryLoad.like(spec), lines=True, client_settings={"fetch.queue.backoff.ms": "10"}
@@ -183,6 +199,7 @@ PARTS = {
         partial(applications, {"distant": DISTANT}),
         _WARM,
     ),
+    "backlog": Part(TABLES["backlog"], _WITH_DEFAULTS, _backlog, _WARM),
     "footprint": Part(_of("footprint"), _WITH_DEFAULTS, _footprint, "All clusters were new."),
     "replays": Part(_of("history", load=REPLAYS), _PAIRS, replays, _WARM),
     "history": Part(

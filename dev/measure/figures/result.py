@@ -62,6 +62,10 @@ class Result:
     def figures(self) -> Values:
         return {key: values for run in self.runs for key, values in run.figures.items()}
 
+    def by_default(self) -> Result:
+        """Return a result in which Pegel has its default settings wherever these were measured."""
+        return Result(tuple(replace(run, figures=_by_default(run.figures)) for run in self.runs))
+
     def with_run(self, new: Run) -> Result:
         """Replace the figures that ``new`` has measured again."""
         earlier = (
@@ -77,6 +81,12 @@ class Result:
 
     def write(self, path: Path = RESULT_FILE) -> None:
         path.write_text(json.dumps(asdict(self), indent=1) + "\n", encoding="utf-8")
+
+
+def _by_default(values: Values) -> Values:
+    return {
+        key: rounds | {PEGEL: rounds.get(DEFAULTS, rounds[PEGEL])} for key, rounds in values.items()
+    }
 
 
 def values_of(rows: Sequence[Row], rounds: int, figures: Sequence[Figure] = FIGURES) -> Values:

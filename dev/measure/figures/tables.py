@@ -30,10 +30,9 @@ UNSTEADY_FROM = 5.0
 _COARSE_FROM = 2.0  # See ``_ratio``.
 # For normal errors, a median's standard error is this multiple of a mean's.
 _MEDIAN_ERROR = math.sqrt(math.pi / 2)
-_PAGE = "docs/reference/performance.md"  # as the README links to it
 _REBUILT_GB = 100
 _UNMEASURED = "No figures are published for this yet; `make figures` measures them."
-_DURABILITY = "| a write with acks=all survives a power cut of all nodes | **yes** | no | no | |"
+_DURABILITY = "| a write with acks=all survives a power cut of all nodes | **yes** | no |"
 _INCLUDED = re.compile(r"(<!-- figures: ([\w-]+) -->\n).*?(<!-- end -->)", re.S)
 
 
@@ -57,20 +56,37 @@ _TIES = {
 def fill(page: str, result: Result) -> str:
     """Replace what stands between ``<!-- figures: NAME -->`` and ``<!-- end -->``."""
     parts = {name: table(figures, result) for name, figures in TABLES.items()}
-    parts |= {"summary": _summary(result), "run": method(result), "rebuild": _rebuild(result)}
+    parts |= {"summary": _summary(result), "tally": tally(result)}
+    parts |= {"run": method(result), "rebuild": _rebuild(result)}
     return _INCLUDED.sub(lambda found: f"{found[1]}\n{parts[found[2]]}\n\n{found[3]}", page)
 
 
 def _summary(result: Result) -> str:
-    """The fixed rows of the README, the worst loss to Apache Kafka, and the tally."""
-    fixed = [figure for figure in FIGURES if figure.is_headline]
+    """The README's medians, defaults against defaults. The last row is the worst loss to Kafka."""
+    result = result.by_default()
+    rows = [figure for figure in FIGURES if figure.is_headline]
     lost = [f for f in _measured(FIGURES, result) if f.systems is BROKERS and _loses(f, result)]
-    if not lost:
-        return f"{table(fixed, result, with_durability=True)}\n\n{tally(result)}"
-    worst = min(lost, key=lambda figure: advantage(figure, result))
-    rows = [*(figure for figure in fixed if figure is not worst), worst]
-    shown = table(rows, result, with_durability=True)
-    return f"{shown}\n\nThe last row is the worst loss to Kafka.\n{tally(result)}"
+    if lost:
+        worst = min(lost, key=lambda figure: advantage(figure, result))
+        rows = [*(figure for figure in rows if figure is not worst), worst]
+    lines = ["| | Pegel | Apache Kafka |", "|---|---|---|", _DURABILITY]
+    lines += [_summary_row(figure, result) for figure in rows]
+    return "\n".join(lines) + ("\n\nThe last row is Pegel's worst loss." if lost else "")
+
+
+def _summary_row(figure: Figure, result: Result) -> str:
+    """The winner's cell is bold."""
+    ours, theirs = (
+        f"{_number(median(rounds))} {figure.unit}" for rounds in _compared(figure, result)
+    )
+    match _outcome(figure, result):
+        case _Outcome.WIN:
+            ours = f"**{ours}**"
+        case _Outcome.LOSS:
+            theirs = f"**{theirs}**"
+    if DEFAULTS not in result.figures[figure.key]:
+        ours += " (without syncs)"
+    return f"| {figure.title} | {ours} | {theirs} |"
 
 
 def tally(result: Result) -> str:
@@ -78,13 +94,13 @@ def tally(result: Result) -> str:
     counts = Counter(_outcome(figure, result) for figure in _measured(FIGURES, result))
     ties = sum(counts[outcome] for outcome in _TIES)
     text = (
-        f"Of the [{counts.total()} published comparisons]({_PAGE}), Pegel "
+        f"Of the {counts.total()} comparisons on this page, Pegel "
         f"**wins {counts[_Outcome.WIN]}, ties {ties} and loses {counts[_Outcome.LOSS]}**."
     )
     if reasons := [f"{why} ({counts[tie]})" for tie, why in _TIES.items() if counts[tie]]:
         text += f"\nIn a tie, {', or '.join(reasons)}."
     losses = Counter(
-        f"[{figure.phrase or figure.title}]({_PAGE}#{SECTIONS[name]})"
+        f"[{figure.phrase or figure.title}](#{SECTIONS[name]})"
         for name, figures in TABLES.items()
         for figure in _measured(figures, result)
         if _loses(figure, result)
@@ -154,17 +170,15 @@ def advantage(figure: Figure, result: Result) -> float:
     return ratio if figure.more_is_better else 1 / ratio
 
 
-def table(figures: Sequence[Figure], result: Result, *, with_durability: bool = False) -> str:
+def table(figures: Sequence[Figure], result: Result) -> str:
     """The figures must compare the same systems."""
     if not (figures := _measured(figures, result)):
         return _UNMEASURED
     systems = figures[0].systems
     verdict = "Pegel is" if systems is BROKERS else "beside the better one, Pegel's is"
-    if has_defaults := any(DEFAULTS in result.figures[figure.key] for figure in figures):
+    if any(DEFAULTS in result.figures[figure.key] for figure in figures):
         systems, verdict = {DEFAULTS: "Pegel", **systems}, "like for like, Pegel is"
     lines = [f"| | {' | '.join(systems.values())} | {verdict} |", "|---" * (len(systems) + 2) + "|"]
-    if has_defaults and with_durability:
-        lines.append(_DURABILITY)
     for figure in figures:
         rounds = result.figures[figure.key]
         cells = [_cell(rounds[name]) if name in rounds else "not measured" for name in systems]

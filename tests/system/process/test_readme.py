@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 import pegel
+from dev.support.manual import PAGES
 from dev.support.processes import PATIENT
 from dev.support.waiting import wait_until
 from pegel.testing import LocalCluster
@@ -21,19 +22,35 @@ from tests.system.process.command import pegel_command
 
 pytestmark = [pytest.mark.process, pytest.mark.long]
 
-README = (Path(__file__).parents[3] / "README.md").read_text()
+README = (PAGES.parent / "README.md").read_text()
+LOCAL_CLUSTERS = (PAGES / "guides" / "local-clusters.md").read_text()
 
 
-def _example(heading: str) -> str:
-    section = README.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+def _example(heading: str, page: str = README) -> str:
+    section = page.split(f"## {heading}\n")[1].split("\n##")[0]
     (code,) = re.findall(r"^```\w+\n(.*?)^```", section, re.DOTALL | re.MULTILINE)
     return str(code)
+
+
+def _shell(example, cluster, directory):
+    """Run the example's commands in the environment of the tests, and return their output."""
+    commands = re.findall(r"^\$ (?!\. \.venv)(.*)$", example, re.MULTILINE)
+    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    return subprocess.check_output(
+        ["sh", "-ec", "\n".join(commands)],
+        cwd=directory,
+        env=os.environ | {"PATH": path, "PEGEL_BOOTSTRAP": cluster.bootstrap},
+        text=True,
+    )
 
 
 def test_a_record_is_read_back_and_a_killed_leader_loses_nothing(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with LocalCluster(brokers=3, settings=PATIENT, data_dir=tmp_path / "pegel-data") as cluster:
+        (first,) = re.findall(r"^\$ \. \.venv.*?^```", README, re.DOTALL | re.MULTILINE)
+        assert _shell(first, cluster, tmp_path).splitlines()[-1] == first.splitlines()[-2]
+
         two = ",".join(cluster.nodes[node].client for node in (1, 2))
         program = _example("Produce and consume").replace("localhost:9092,localhost:9093", two)
         assert two in program
@@ -45,14 +62,7 @@ def test_a_record_is_read_back_and_a_killed_leader_loses_nothing(
         assert code == 1
         assert "is not the one in" in said
 
-        commands = re.findall(r"^\$ (.*)$", _example("Kill a leader"), re.MULTILINE)
-        path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-        shown = subprocess.check_output(
-            ["sh", "-ec", "\n".join(commands)],
-            cwd=tmp_path,
-            env=os.environ | {"PATH": path, "PEGEL_BOOTSTRAP": cluster.bootstrap},
-            text=True,
-        )
+        shown = _shell(_example("Kill a leader"), cluster, tmp_path)
         killed = re.search(r"^killed broker (\d), the leader of orders-0$", shown, re.MULTILINE)
         assert killed is not None, shown
         assert f"pegel server --config pegel-data/node-{killed[1]}/server.properties" in shown
@@ -67,9 +77,10 @@ def test_a_record_is_read_back_and_a_killed_leader_loses_nothing(
 @contextmanager
 def _replaced(cluster, directory, lost):
     """Follow "Replace a lost broker" word for word; the spare runs until the block ends."""
+    example = _example("Replace a lost broker", LOCAL_CLUSTERS)
     add, replace, health = (
         [sys.executable, "-m", *shlex.split(line, comments=True)]
-        for line in re.findall(r"^\$ (.*)$", _example("Replace a lost broker"), re.MULTILINE)
+        for line in re.findall(r"^\$ (.*)$", example, re.MULTILINE)
     )
     environment = os.environ | {"PEGEL_BOOTSTRAP": cluster.bootstrap}
     run = partial(subprocess.run, cwd=directory, env=environment, capture_output=True, text=True)
