@@ -14,7 +14,7 @@ from prometheus_client import CollectorRegistry, GCCollector, ProcessCollector
 import pegel_broker.node.installed  # noqa: F401 (add-ons declare metrics too)
 from pegel.metrics.clients import CLIENTS
 from pegel.metrics.declaration import HISTOGRAM, Metric
-from pegel_addons.mirror.cli.metrics import MIRROR
+from pegel_addons.mirror.running.metrics import MIRROR
 from pegel_addons.registry.server.metrics import REGISTRY
 from pegel_bench.report.declared import BENCH
 from pegel_broker.monitoring.metrics.declared import (

@@ -70,7 +70,7 @@ GROUPS = {
         Part(
             "mutants",
             # An earlier run's results would leave nothing to try.
-            "mutants --only backups/cli/prune --draw 3 --budget 1 --results .nightly/mutants",
+            "mutants --only backups/upkeep/prune --draw 3 --budget 1 --results .nightly/mutants",
             60,
             ("root",),
             restores=(".nightly/mutants",),

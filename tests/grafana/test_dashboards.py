@@ -27,7 +27,7 @@ from grafana.panels import (
 )
 from grafana.programs import ROOT
 from pegel.metrics.clients import CLIENTS
-from pegel_addons.mirror.cli.metrics import MIRROR
+from pegel_addons.mirror.running.metrics import MIRROR
 from pegel_bench.report.declared import BENCH
 from pegel_broker.monitoring.metrics.declared import BROKER
 from pegel_tools.exporter.declared import EXPORTER

@@ -18,7 +18,7 @@ from dev.support.waiting import wait_until
 from grafana.boards import BOARDS
 from grafana.panels import Panel
 from pegel.testing import LocalCluster
-from pegel_addons.mirror.cli.metrics import MIRROR
+from pegel_addons.mirror.running.metrics import MIRROR
 from tests.grafana.expressions import filled_in
 from tests.grafana.load import Load
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+_NAMES_SHOWN = 5
+
 
 def counted(number: int, what: str) -> str:
     """``1 record``, ``1,200 records``."""
@@ -14,6 +16,12 @@ def joined(names: Sequence[str | int]) -> str:
     """``a``, ``a and b``, ``a, b and c``; there is at least one."""
     *most, last = map(str, names)
     return f"{', '.join(most)} and {last}" if most else last
+
+
+def some(names: Sequence[str]) -> str:
+    """The first few names, and how many more there are."""
+    more = len(names) - _NAMES_SHOWN
+    return ", ".join(names[:_NAMES_SHOWN]) + (f" and {more:,} more" if more > 0 else "")
 
 
 def ordinal(number: int) -> str:

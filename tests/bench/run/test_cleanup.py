@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock, call
 
 from pegel.errors import PegelError
 from pegel_bench.run.cleanup import check_right_to_delete, delete_with_groups
-from tests.addons.backups.cli.cluster import new_cluster
+from tests.addons.backups.cluster import new_cluster
 
 
 async def test_the_groups_of_others_stay():

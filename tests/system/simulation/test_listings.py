@@ -12,7 +12,7 @@ from dev.support.tiers import marked
 from pegel.admin import listings
 from pegel.errors import PegelError
 from pegel.protocol.errors import ErrorCode
-from pegel_addons.backups.cli.snapshot import offsets_of_groups
+from pegel_addons.backups.creating.snapshot import offsets_of_groups
 from pegel_broker.coordinator.runtime.kinds import GROUPS, TRANSACTIONS
 from pegel_broker.handlers import transactions as handlers
 from pegel_tools.dry_run.features import check_downgrade

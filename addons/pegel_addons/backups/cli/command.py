@@ -33,9 +33,9 @@ from pegel_tools.cli.shared.vocabulary import preview_options, time_option
 from pegel_tools.sizes import size_text
 
 if TYPE_CHECKING:
-    from pegel_addons.backups.cli.create import Created
-    from pegel_addons.backups.cli.format import Extent, Moment
-    from pegel_addons.backups.cli.stores import Store
+    from pegel_addons.backups.creating.create import Created
+    from pegel_addons.backups.storage.format import Extent, Moment
+    from pegel_addons.backups.storage.stores import Store
     from pegel_tools.copying.pace import Progress
 
 T = TypeVar("T")
@@ -131,8 +131,8 @@ def create(
     store = _open(place, create=True)
 
     async def work() -> None:
-        from pegel_addons.backups.cli.create import create
-        from pegel_addons.backups.cli.plan import some
+        from pegel.text.plurals import some
+        from pegel_addons.backups.creating.create import create
 
         announced: set[TopicPartition] = set()
 
@@ -190,7 +190,7 @@ def create(
 
 
 def _report_created(done: Created, *, as_json: bool) -> None:
-    from pegel_addons.backups.cli.format import time_text
+    from pegel_addons.backups.storage.format import time_text
 
     if done.not_noted:
         echo(f"the cluster's metric does not show this backup: {done.not_noted}", err=True)
@@ -251,7 +251,7 @@ def _report_created(done: Created, *, as_json: bool) -> None:
 
 
 def _kept_text(extent: Extent, complete_ms: int) -> str:
-    from pegel_addons.backups.cli.format import PARTLY_LOST_MS, time_text
+    from pegel_addons.backups.storage.format import PARTLY_LOST_MS, time_text
 
     offsets = f"only its offsets {extent.start} to {extent.end - 1}"
     if complete_ms == PARTLY_LOST_MS:
@@ -268,7 +268,7 @@ def list_moments(place: str, as_json: bool) -> None:
     Any time in between can be restored as well. A backup is listed as damaged if files are
     missing, or if `verify` or `restore` has found damage in them.
     """
-    from pegel_addons.backups.cli.verify import with_known_damage
+    from pegel_addons.backups.upkeep.verify import with_known_damage
 
     store = _open(place)
     # One at a time: there may be thousands of them, with thousands of topics.
@@ -290,7 +290,7 @@ def _listed(moment: Moment, is_damaged: bool) -> dict[str, object]:
 
 
 def _row(moment: Moment, is_damaged: bool) -> list[object]:
-    from pegel_addons.backups.cli.format import time_text
+    from pegel_addons.backups.storage.format import time_text
 
     partitions = [extent for topic in moment.topics for extent in topic.partitions]
     return [
@@ -330,7 +330,7 @@ def salvage(place: str, directories: tuple[Path, ...], everything: bool, as_json
     pegel backup salvage /backup/salvaged node-1.old node-2.old --all
     pegel backup restore /backup/salvaged
     """
-    from pegel_addons.backups.cli.salvage import salvage
+    from pegel_addons.backups.salvaging.salvage import salvage
 
     os.umask(_ONLY_OWNER)
     store = _open(place, create=True)
@@ -354,7 +354,7 @@ def verify(place: str, as_json: bool) -> None:
     Exits with 1 if something is damaged or missing. Damaged files are noted in BACKUP, so that the
     next backup copies their topics again.
     """
-    from pegel_addons.backups.cli.verify import verify
+    from pegel_addons.backups.upkeep.verify import verify
 
     store = _open(place)
 
@@ -458,9 +458,9 @@ def restore(
     pegel backup restore /backup/pegel --topic orders --set retention.ms=-1
     """
     from pegel.errors import PegelError
-    from pegel_addons.backups.cli.plan import RestoreRefusedError
-    from pegel_addons.backups.cli.restore import carry_out, check
     from pegel_addons.backups.cli.restore_report import damage_text, report_plan, report_restored
+    from pegel_addons.backups.restoring.plan import RestoreRefusedError
+    from pegel_addons.backups.restoring.restore import carry_out, check
 
     if new_name is not None and len(set(topics)) != 1:
         raise click.UsageError("--as needs exactly one --topic")
@@ -530,7 +530,7 @@ def prune(place: str, before: int, execute: bool, as_json: bool) -> None:
     pegel backup prune /backup/pegel --before-time 30d
     pegel backup prune /backup/pegel --before-time 30d --execute
     """
-    from pegel_addons.backups.cli.prune import prune
+    from pegel_addons.backups.upkeep.prune import prune
 
     store = _open(place)
     if execute:
@@ -553,8 +553,8 @@ def prune(place: str, before: int, execute: bool, as_json: bool) -> None:
 
 
 def _open(place: str, *, create: bool = False) -> Store:
-    from pegel_addons.backups.cli.format import BackupError
-    from pegel_addons.backups.cli.stores import open_store
+    from pegel_addons.backups.storage.format import BackupError
+    from pegel_addons.backups.storage.stores import open_store
 
     try:
         return open_store(place, create=create)
@@ -564,7 +564,7 @@ def _open(place: str, *, create: bool = False) -> Store:
 
 
 def _with(store: Store, work: Callable[[], T]) -> T:
-    from pegel_addons.backups.cli.format import BackupError
+    from pegel_addons.backups.storage.format import BackupError
 
     try:
         with _noting_damage(store):
@@ -578,8 +578,8 @@ def _with(store: Store, work: Callable[[], T]) -> T:
 
 def _after_damage(store: Store, path: str) -> str:
     """Note a damaged data file for the next backup, and return advice."""
-    from pegel_addons.backups.cli.format import BackupError, number_of
-    from pegel_addons.backups.cli.inventory import Inventory
+    from pegel_addons.backups.storage.format import BackupError, number_of
+    from pegel_addons.backups.storage.inventory import Inventory
 
     if (number := number_of(path)) is None:
         return "move this file away to use the other backups"
@@ -592,7 +592,7 @@ def _after_damage(store: Store, path: str) -> str:
 
 @contextmanager
 def _noting_damage(store: Store) -> Iterator[None]:
-    from pegel_addons.backups.cli.format import BackupError, DamagedFileError
+    from pegel_addons.backups.storage.format import BackupError, DamagedFileError
 
     try:
         yield

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from pegel.text.plurals import counted
-from pegel_addons.backups.cli.format import time_text
-from pegel_addons.backups.cli.plan import Plan, TopicPlan, some
-from pegel_addons.backups.cli.restore import Restored
+from pegel.text.plurals import counted, some
+from pegel_addons.backups.restoring.plan import Plan, TopicPlan
+from pegel_addons.backups.restoring.restore import Restored
+from pegel_addons.backups.storage.format import time_text
 from pegel_tools.cli.shared.output import echo, print_json, print_table
 from pegel_tools.sizes import size_text
 

@@ -10,7 +10,7 @@ from pegel_tools.cli.shared.options import fail
 from pegel_tools.cli.shared.output import echo, print_json, print_table
 
 if TYPE_CHECKING:
-    from pegel_addons.backups.cli.salvage import Salvaged
+    from pegel_addons.backups.salvaging.salvage import Salvaged
 
 
 def report_salvaged(done: Salvaged, place: str, *, as_json: bool) -> None:

@@ -21,7 +21,7 @@ from pegel_tools.cli.shared.value_types import SECONDS
 if TYPE_CHECKING:
     from pegel.client import AsyncClient
     from pegel.config import ClientOptions
-    from pegel_addons.mirror.cli.routes_file import Plan, Site
+    from pegel_addons.mirror.routing.routes_file import Plan, Site
 
 F = TypeVar("F", bound=Callable[..., object])
 
@@ -79,7 +79,7 @@ def route_options(function: F) -> F:
 
 def chosen_plan(options: Mapping[str, Any], *, or_reversed: bool = False) -> Plan:
     """With ``or_reversed``, names may choose a route of the file backwards. Raises UsageError."""
-    from pegel_addons.mirror.cli.routes_file import plan_of
+    from pegel_addons.mirror.routing.routes_file import plan_of
 
     given = {key: value for key, value in options.items() if value}
     sites, path = given.pop("sites", ()), given.pop("routes_file", None)
@@ -110,7 +110,7 @@ def chosen_plan(options: Mapping[str, Any], *, or_reversed: bool = False) -> Pla
 def _read(path: str) -> Plan:
     """The files that it names are relative to its own folder."""
     from pegel.runtime.disks.disk import RealDisk
-    from pegel_addons.mirror.cli.routes_file import FILE_KEYS, read_plan
+    from pegel_addons.mirror.routing.routes_file import FILE_KEYS, read_plan
 
     try:
         plan = read_plan(RealDisk().read_small(path))

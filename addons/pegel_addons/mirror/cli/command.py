@@ -22,9 +22,9 @@ from pegel_tools.cli.shared.value_types import LISTENING, RATE, SECONDS, WAIT
 from pegel_tools.sizes import size_text
 
 if TYPE_CHECKING:
-    from pegel_addons.mirror.cli.inspection import Inspection
-    from pegel_addons.mirror.cli.routes import Route
-    from pegel_addons.mirror.cli.routes_file import Plan
+    from pegel_addons.mirror.checking.inspection import Inspection
+    from pegel_addons.mirror.routing.routes import Route
+    from pegel_addons.mirror.routing.routes_file import Plan
 
 # A service manager must not restart after it: two mirrors would take turns for ever.
 REPLACED = 3
@@ -70,8 +70,8 @@ def run_routes(listen: tuple[str, int] | None, **options: Any) -> None:
     from pegel.runtime.clock import RealClock
     from pegel.runtime.logging.log_events import set_up_logging
     from pegel.runtime.networks.network import RealNetwork
-    from pegel_addons.mirror.cli.mirror import Mirror, ReplacedError
-    from pegel_addons.mirror.cli.service import metrics_server, serve
+    from pegel_addons.mirror.running.mirror import Mirror, ReplacedError
+    from pegel_addons.mirror.running.service import metrics_server, serve
 
     plan = chosen_plan(options)
     connect, clock = connector(plan, options["timeout"]), RealClock()
@@ -107,8 +107,8 @@ def run_routes(listen: tuple[str, int] | None, **options: Any) -> None:
 async def _inspection(plan: Plan, route: Route, timeout: float) -> AsyncIterator[Inspection]:
     from pegel.errors import PegelError
     from pegel.runtime.clock import RealClock
-    from pegel_addons.mirror.cli.inspection import Inspection
-    from pegel_addons.mirror.cli.routes import MirrorError
+    from pegel_addons.mirror.checking.inspection import Inspection
+    from pegel_addons.mirror.routing.routes import MirrorError
 
     connect = connector(plan, timeout)
     async with connect(route.source) as source, connect(route.destination) as destination:
@@ -141,7 +141,7 @@ def status(as_json: bool, **options: Any) -> None:
     hours, a named topic or group is missing, or a group would miss or repeat records in TO.
     """
     from pegel.errors import PegelError
-    from pegel_addons.mirror.cli.reports import print_status, status_document
+    from pegel_addons.mirror.running.reports import print_status, status_document
 
     plan = chosen_plan(options)
 
@@ -177,7 +177,7 @@ def check(**options: Any) -> None:
     in the last 24 hours. In compacted topics, it compares the last record of each key.
     """
     from pegel.errors import PegelError
-    from pegel_addons.mirror.cli.reports import print_check
+    from pegel_addons.mirror.running.reports import print_check
 
     plan, read = chosen_plan(options), 0
 
@@ -251,7 +251,7 @@ def switch(wait: float, quiet_for: float, force: bool, **options: Any) -> None:
     """
     from dataclasses import replace
 
-    from pegel_addons.mirror.cli.switching import Switch
+    from pegel_addons.mirror.checking.switching import Switch
 
     plan = chosen_plan(options, or_reversed=True)  # from the copies back to their originals
     if len(plan.routes) != 1:

@@ -14,8 +14,8 @@ from dev.simulation.cluster.stage import Stage
 from dev.support.waiting import until
 from pegel.batches import BatchProducer
 from pegel.types import TopicPartition
-from pegel_addons.mirror.cli.mirror import Mirror
-from pegel_addons.mirror.cli.routes import Route
+from pegel_addons.mirror.routing.routes import Route
+from pegel_addons.mirror.running.mirror import Mirror
 from pegel_broker.config.node_config import NodeConfig
 
 T = TypeVar("T")

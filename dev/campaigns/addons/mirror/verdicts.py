@@ -26,13 +26,13 @@ import pegel
 from dev.campaigns.addons.mirror.events import EVENTS, Topic, read_topic
 from dev.campaigns.addons.mirror.groups import PATTERN, Groups
 from dev.campaigns.addons.mirror.simulated import INTERVAL, TOOLS_HOST, Site, World
-from pegel_addons.backups.cli.create import create
-from pegel_addons.backups.cli.restore import restore
-from pegel_addons.backups.cli.stores import DirectoryStore, Store
-from pegel_addons.backups.cli.verify import verify
-from pegel_addons.mirror.cli.inspection import Inspection
-from pegel_addons.mirror.cli.routes import Route
-from pegel_addons.mirror.cli.switching import Switch
+from pegel_addons.backups.creating.create import create
+from pegel_addons.backups.restoring.restore import restore
+from pegel_addons.backups.storage.stores import DirectoryStore, Store
+from pegel_addons.backups.upkeep.verify import verify
+from pegel_addons.mirror.checking.inspection import Inspection
+from pegel_addons.mirror.checking.switching import Switch
+from pegel_addons.mirror.routing.routes import Route
 
 # Simulated seconds in which a running mirror notices anything, and catches up.
 _SETTLE = 16 * INTERVAL

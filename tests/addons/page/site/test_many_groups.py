@@ -9,7 +9,7 @@ from pegel_addons.page.site.answers import answers
 from pegel_addons.page.site.arguments import Arguments
 from pegel_broker.monitoring.metrics import group_lag
 from pegel_tools.health.collecting import group_survey
-from tests.addons.backups.cli.cluster import new_cluster
+from tests.addons.backups.cluster import new_cluster
 
 GROUPS, PARTITIONS, RECORDS = 100, 20, 200
 

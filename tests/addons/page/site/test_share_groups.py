@@ -7,7 +7,7 @@ import pytest
 from pegel.admin.types import ConfigResourceType
 from pegel_addons.page.site.answers import answers
 from pegel_addons.page.site.arguments import ArgumentError, Arguments
-from tests.addons.backups.cli.cluster import new_cluster
+from tests.addons.backups.cluster import new_cluster
 
 
 async def test_jobs_and_the_start_offsets_of_a_share_group() -> None:

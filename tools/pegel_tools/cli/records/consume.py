@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Protocol
 import click
 
 from pegel.runtime.scheduling.timeouts import time_limit
-from pegel.text.plurals import counted
+from pegel.text.plurals import counted, some
 from pegel_tools.cli.records.consume_limits import Limits
 from pegel_tools.cli.records.csv_output import csv_heading
 from pegel_tools.cli.records.garbage import collect_less_often
@@ -63,8 +63,6 @@ _END_FETCH_WAIT = 0.02
 _SILENCE = 3.0
 # A pattern is compared with the cluster's topics at least this often, in seconds.
 _LOOK_AGAIN_MAX = 2.0
-# Partitions listed in one line; the rest are only counted.
-_NAMED_MAX = 5
 _OFFSET_WORDS = {
     **dict.fromkeys(("beginning", "start", "oldest", "earliest"), "beginning"),
     **dict.fromkeys(("end", "newest", "latest"), "end"),
@@ -418,7 +416,7 @@ def _check_range(
     from pegel.errors import OffsetOutOfRangeError
 
     short = {tp: end for tp, end in ends.items() if end < offset}
-    told = _named([f"{tp} ends at {end}" for tp, end in short.items()])
+    told = some([f"{tp} ends at {end}" for tp, end in short.items()])
     if short and len(short) == len(ends):
         raise OffsetOutOfRangeError(f"offset {offset} is beyond the end: {told}")
     if short:
@@ -427,12 +425,6 @@ def _check_range(
         if offset < start:
             text = f"pegel: {tp} begins at {start}, older records are deleted; reading from there"
             echo(text, err=True)
-
-
-def _named(things: Sequence[str]) -> str:
-    """The first few, and how many more there are."""
-    more = len(things) - _NAMED_MAX
-    return ", ".join(things[:_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
 
 
 class _Silence:
@@ -510,7 +502,7 @@ class _Silence:
         with suppress(PegelError):  # the consumer itself reports an unavailable cluster
             lost = await self._without_leader(consumer.assignment)
             if lost and lost != self._reported:
-                named = _named([str(tp) for tp in lost])
+                named = some([str(tp) for tp in lost])
                 echo(
                     f"pegel: no leader: {named}; their records can be read once a broker that has "
                     f"them is back (pegel explain {lost[0].topic} {lost[0].partition})",
