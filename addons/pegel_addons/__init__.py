@@ -1,1 +1,1 @@
-"""The add-ons, one in each folder. They import the core, which finds them by entry points."""
+"""The add-ons, one in each folder. Each declares its contributions in its ``addon.py``."""

@@ -171,11 +171,14 @@ def _preload() -> None:
     from pegel.protocol.api_keys import APIS, ApiKey
     from pegel.protocol.compiler import struct_codec
     from pegel.protocol.messages import REQUESTS, RESPONSES
-    from pegel.runtime import entry_points
-    from pegel_tools.cli.main import BUILT_IN, EXTENDED_GROUP, GROUP
+    from pegel.runtime import addons, entry_points
+    from pegel_tools.cli.main import BUILT_IN
 
-    for group in GROUP, EXTENDED_GROUP, "pegel.local_cluster":
-        entry_points.load_all(group)
+    for name in entry_points.names("pegel.commands"):
+        entry_points.load("pegel.commands", name)
+    for addon in addons.installed():
+        for load in filter(None, [*addon.commands.values(), addon.cluster_page]):
+            load()
     for module in (*BUILT_IN.values(), *_LATE):
         import_module(module)
     for key in (ApiKey[name] for name in _COMMON_APIS):

@@ -118,7 +118,6 @@ OUTERMOST = (
     "addons/pegel_addons/locks/cli/locked_command.py",
     "addons/pegel_addons/locks/cli/locks_command.py",
     "addons/pegel_addons/registry/server/formats/protoc.py",
-    "addons/pegel_addons/registry/cli/produce.py",
     "tools/pegel_tools/cli/",
     "client/pegel/runtime/networks/free_ports.py",
     "client/pegel/runtime/processes/portable_process.py",

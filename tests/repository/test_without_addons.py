@@ -18,6 +18,7 @@ import pegel
 from pegel.protocol.api_keys import ApiKey
 from pegel.runtime.version import NUMBER
 from pegel.testing import ClusterError, LocalCluster
+from pegel_bench.chaos.releases import write_metadata
 from tests.repository.sources import ROOT, files
 
 pytestmark = [pytest.mark.ci, pytest.mark.process]
@@ -34,18 +35,6 @@ CORE = [
 ]
 
 
-def _write_entry_points(folder: Path) -> None:
-    """These hide the entry points of the installed distribution, which has the same name."""
-    info = folder / f"pegel-{NUMBER}.dist-info"
-    info.mkdir()
-    (info / "METADATA").write_text(f"Metadata-Version: 2.1\nName: pegel\nVersion: {NUMBER}\n")
-    lines = []
-    for group, points in ENTRY_POINTS.items():
-        lines.append(f"[{group}]")
-        lines += [f"{name} = {target}" for name, target in points.items() if ADDONS not in target]
-    (info / "entry_points.txt").write_text("\n".join(lines))
-
-
 @pytest.fixture(scope="module")
 def core(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder with the unchanged packages of the core, and their entry points."""
@@ -54,7 +43,11 @@ def core(tmp_path_factory: pytest.TempPathFactory) -> Path:
         shutil.copytree(package, copy / package.name)
     # Without this module, Python would find the installed add-ons.
     (copy / "sitecustomize.py").write_text(f"import sys\nsys.modules[{ADDONS!r}] = None\n")
-    _write_entry_points(copy)
+    groups = {
+        group: {name: target for name, target in points.items() if ADDONS not in target}
+        for group, points in ENTRY_POINTS.items()
+    }
+    write_metadata(copy, NUMBER, groups)
     return copy
 
 
@@ -111,6 +104,13 @@ def test_a_broker_and_the_commands_work(core: Path, tmp_path: Path) -> None:
         assert "0 records behind" in command("groups describe billing")
         assert command("cluster health").startswith("healthy")
     assert "this node has no add-ons" in (tmp_path / "node-1/node.log").read_text()
+
+
+def test_a_registry_is_refused_before_a_cluster_is_created(core: Path, tmp_path: Path) -> None:
+    done = _run(core, "-m", "pegel", "up", "--registry", f"--data-dir={tmp_path / 'data'}")
+    assert done.returncode == 2
+    assert "--registry needs the add-on for the schema registry" in done.stderr
+    assert not (tmp_path / "data").exists()
 
 
 _IMPORT_ALL = """

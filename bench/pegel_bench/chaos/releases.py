@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import os
+import runpy
 import subprocess
 import sys
+import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -56,7 +58,18 @@ def missing(commit: str) -> str:
     return ""
 
 
-# `pegel server` of any release: the installed entry points name today's modules.
+def write_metadata(folder: Path, number: str, groups: Mapping[str, Mapping[str, str]]) -> None:
+    """Declare these entry points for a Pegel in ``folder``, in place of the installed ones."""
+    info = folder / f"pegel-{number}.dist-info"
+    info.mkdir()
+    (info / "METADATA").write_text(f"Metadata-Version: 2.1\nName: pegel\nVersion: {number}\n")
+    lines = []
+    for group, points in groups.items():
+        lines += [f"[{group}]", *(f"{name} = {target}" for name, target in points.items())]
+    (info / "entry_points.txt").write_text("\n".join(lines))
+
+
+# `pegel server` of any release. Before 0.9.0, `pegel` would find today's entry points.
 SERVER = """
 try:
     from pegel_broker.node.server_command import server
@@ -78,6 +91,16 @@ class Release:
             packed = _git("archive", commit, *present)
             directory.mkdir(parents=True)
             subprocess.run(["tar", "-x", "-C", str(directory)], check=True, input=packed)
+            if (directory / "client/pegel/runtime/entry_points.py").exists():
+                self._declare_entry_points()
+
+    def _declare_entry_points(self) -> None:
+        """Since 0.9.0, a node finds its add-ons through the entry points of its own release."""
+        client = self._directory / "client"
+        number = runpy.run_path(str(client / "pegel/runtime/version.py"))["NUMBER"]
+        project = tomllib.loads(_git("show", f"{self.commit}:pyproject.toml").decode())["project"]
+        groups = {"console_scripts": project["scripts"], **project["entry-points"]}
+        write_metadata(client, number, groups)
 
     def command(self, arguments: Sequence[str]) -> list[str]:
         """The command for ``pegel server`` of that release."""

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 import pegel
-from pegel.runtime import entry_points
+from pegel.runtime import addons
 from pegel.testing.delivery import Place
 
 
@@ -55,8 +55,9 @@ class Workers(Protocol):
 def new_workers(
     client: pegel.AsyncClient, topic: str, partitions: int, group: str, seed: str
 ) -> Workers:
-    new = entry_points.load("pegel.bench", "workers")
-    workers: Workers = new(client, topic, partitions, group, seed)
+    load = addons.named("queues").workers
+    assert load is not None
+    workers: Workers = load()(client, topic, partitions, group, seed)
     return workers
 
 

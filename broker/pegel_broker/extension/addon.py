@@ -1,6 +1,6 @@
 """What an add-on can contribute to a node. ``node/installed.py`` finds the add-ons.
 
-An add-on imports whatever it needs of the core. The core knows it only as an ``AddOn``.
+An add-on imports whatever it needs of the core. A node knows it only as a ``NodeAddOn``.
 """
 
 from __future__ import annotations
@@ -48,8 +48,8 @@ class AddOnSite(Site, Protocol):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class AddOn:
-    """The contributions of one add-on; each is optional.
+class NodeAddOn:
+    """The contributions of one add-on to a node; each is optional.
 
     Attributes:
         handlers: modules with request handlers, which ``@handles`` registers when they are

@@ -9,7 +9,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from pegel.runtime import World
 from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel_broker.config.node_config import NodeConfig
-from pegel_broker.extension.addon import AddOn
+from pegel_broker.extension.addon import NodeAddOn
 from pegel_broker.log.open_files import OpenFiles
 from pegel_broker.monitoring.metrics.process_stats import ProcessStats
 from pegel_broker.node.errors import NodeError
@@ -32,7 +32,7 @@ class NodeContext:
         config: NodeConfig,
         *,
         files: OpenFiles,
-        addons: Sequence[AddOn],
+        addons: Sequence[NodeAddOn],
         value_now: Callable[[str, str], Value],
     ) -> None:
         self.world = world

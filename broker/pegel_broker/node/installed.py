@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pegel.runtime import entry_points
-from pegel_broker.extension.addon import AddOn
+from pegel.runtime import addons
+from pegel_broker.extension.addon import NodeAddOn
 
-ADDONS: list[AddOn] = entry_points.load_all("pegel.node")
+ADDONS: list[NodeAddOn] = [addon.node() for addon in addons.installed() if addon.node]

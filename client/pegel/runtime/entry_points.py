@@ -33,13 +33,13 @@ def declared() -> dict[str, dict[str, EntryPoint]]:
 def _of_other_release() -> Distribution:
     """Return the metadata that an editable checkout keeps from the day of its installation.
 
-    Metadata from before the add-ons had entry points is refused. With it, nodes would run without
-    queues and locks, and commands would skip the add-ons' checks and options, without an error.
+    Metadata without the group of add-ons is refused. With it, nodes would run without queues and
+    locks, and commands would skip the add-ons' checks, without an error.
     """
     from importlib.metadata import distributions
 
     for found in distributions(name="pegel"):
-        if "pegel.node" in found.entry_points.groups:
+        if "pegel.addons" in found.entry_points.groups:
             return found
     raise InstallationError(f"Pegel's package metadata is missing or out of date: {REINSTALL}")
 
@@ -60,8 +60,3 @@ def load(group: str, name: str) -> Any:
         if not f"{point.module}.".startswith(f"{error.name}."):
             raise  # the module exists, but one of its imports has failed
         raise InstallationError(f"the module {point.module} is missing: {REINSTALL}") from None
-
-
-def load_all(group: str) -> list[Any]:
-    """Import and return all that a group names. Raises InstallationError."""
-    return [load(group, name) for name in names(group)]

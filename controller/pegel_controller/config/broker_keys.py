@@ -16,6 +16,7 @@ _T = ConfigType
 _ASSIGNORS = "org.apache.kafka.coordinator.group.assignor"
 _POLICIES = ("bidirectional", "upgrade", "downgrade", "disabled")
 STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+REGISTRY_URL, REGISTRY_USER = "schema.registry.url", "schema.registry.basic.auth.user.info"
 # These topic defaults can also be set in larger units.
 _COARSER = {
     "log.flush.interval.ms": (("log.flush.scheduler.interval.ms", 1),),
@@ -451,9 +452,9 @@ BROKER_CONFIGS = table([
               "The claim that names the user."),
     ConfigKey("sasl.server.max.receive.size", _T.INT, "524288",
               "Largest request of a client that has not authenticated.", minimum=1),
-    ConfigKey("schema.registry.basic.auth.user.info", _T.PASSWORD, None,
+    ConfigKey(REGISTRY_USER, _T.PASSWORD, None,
               "The live page's credentials for the registry, as user:password.", listed=False),
-    ConfigKey("schema.registry.url", _T.STRING, None,
+    ConfigKey(REGISTRY_URL, _T.STRING, None,
               "Schema registry with which the live page decodes Avro, Protobuf and JSON Schema.",
               listed=False),
     ConfigKey("security.inter.broker.protocol", _T.STRING, "PLAINTEXT",

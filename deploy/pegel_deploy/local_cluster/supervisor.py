@@ -12,11 +12,11 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any
 
 import click
 
-from pegel.runtime import entry_points
+from pegel.runtime import addons
 from pegel.runtime.disks.disk import Lock
 from pegel.runtime.networks.free_ports import Ports
 from pegel.runtime.processes.readiness import readable
@@ -45,6 +45,7 @@ from pegel_deploy.local_cluster.layout import (
     USERS_FILE,
     Layout,
 )
+from pegel_deploy.local_cluster.schema_registry import LocalRegistry
 
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig
@@ -96,23 +97,6 @@ class ChildProcess:
     @property
     def runs(self) -> bool:
         return self.state != "dead" and (self.exit_status is None or self.successor > 0)
-
-
-class LocalRegistry(Protocol):
-    """The process of a schema registry, which is started once the nodes are ready."""
-
-    @property
-    def url(self) -> str: ...
-
-    def start(self, lifeline: int) -> str:
-        """Returns "" when it serves, or why it does not. It exits when ``lifeline`` ends."""
-        ...
-
-    def reap(self) -> str:
-        """A line that says that it has exited by itself, once; otherwise ""."""
-        ...
-
-    def stop(self) -> None: ...
 
 
 class Supervisor:
@@ -371,7 +355,7 @@ class Supervisor:
         not support.
         """
         pages: list[Callable[[ClusterContext], ClusterPage]]
-        pages = entry_points.load_all("pegel.local_cluster")
+        pages = [addon.cluster_page() for addon in addons.installed() if addon.cluster_page]
         logs_in = (self._directory / USERS_FILE).exists()
         if not pages or (self._config.tells_users_apart and not logs_in):
             return ""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shutil
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -44,14 +44,17 @@ from pegel_deploy.local_cluster.remote_access import (
     check_remote_login,
     listening_host,
 )
-from pegel_deploy.local_cluster.supervisor import LocalRegistry, Supervisor
+from pegel_deploy.local_cluster.schema_registry import (
+    installed_registry,
+    registry_settings,
+    with_registry,
+)
+from pegel_deploy.local_cluster.supervisor import Supervisor
+from pegel_tools.cli.schemas.option import schema_registry_option
 from pegel_tools.cli.shared.value_types import Directory
 
 if TYPE_CHECKING:
     from pegel_broker.config.node_config import NodeConfig
-
-# Returns the registry of a cluster, and the settings with which its nodes use that registry.
-NewRegistry = Callable[[Path, Layout, Ports], tuple[LocalRegistry, Sequence[str]]]
 
 _OPEN_TO_ALL = (
     "there is no authentication, so anyone who can reach the advertised ports can read, write and "
@@ -168,6 +171,17 @@ _LOCAL_AGAIN = "the last start had --advertise, but this time only this machine 
     hidden=True,
     help="Let pegel.testing fill and hang its disk, and cut its links to other nodes.",
 )
+@click.option(
+    "--registry",
+    is_flag=True,
+    help="Also run a schema registry, on port 8081. The live page decodes records with it.",
+)
+@click.option(
+    "--registry-port",
+    type=click.IntRange(0, 65_535),
+    help="Another port for it; 0 picks a free one. Implies --registry.",
+)
+@schema_registry_option
 def up(
     brokers: int | None,
     arbiters: int | None,
@@ -185,11 +199,13 @@ def up(
     as_json: bool,
     until_eof: bool,
     breakable: bool,
-    topics: tuple[str, ...] = (),
-    advertise: str = "",
-    no_sync: bool = False,
-    detaches: bool = False,
-    new_registry: NewRegistry | None = None,  # from the options of an add-on
+    topics: tuple[str, ...],
+    advertise: str,
+    no_sync: bool,
+    detaches: bool,
+    registry: bool,
+    registry_port: int | None,
+    schema_registry: str | None,
 ) -> None:
     """Start a cluster of real processes on this machine and run it until Ctrl-C or `pegel down`.
 
@@ -206,6 +222,8 @@ def up(
 
     if detaches and until_eof:
         raise click.UsageError("a detached cluster has no input: leave out --until-eof or --detach")
+    settings = with_registry(settings, schema_registry)
+    new_registry = installed_registry() if registry or registry_port is not None else None
     if no_sync:
         if "write.caching" in dict(map(key_and_value, settings)):
             raise click.UsageError("--no-sync means write.caching=true: leave it or --set out")
@@ -238,8 +256,9 @@ def up(
             layout.rights = rights
             layout.save(directory)
         if new_registry is not None:
-            own_registry, for_registry = new_registry(directory, layout, ports)
-            settings = (*for_registry, *settings)
+            own_registry = new_registry(registry_port, directory, layout, ports)
+            if not schema_registry:
+                settings = (*registry_settings(own_registry.url, own_registry.user_info), *settings)
         earlier = settings_before(directory, layout)
         settings = with_kept_settings(earlier, settings)
         before = earlier[0] if earlier else {}

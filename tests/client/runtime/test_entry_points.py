@@ -9,10 +9,10 @@ from pegel.runtime import entry_points, version
 from pegel.runtime.version import NUMBER
 
 # By version, the entry points of a distribution.
-TODAY = {f"{NUMBER}+g1a2b3c4d": "[pegel.node]\ntoday = os"}
+TODAY = {f"{NUMBER}+g1a2b3c4d": "[pegel.addons]\ntoday = os"}
 WITHOUT_ADDONS = {NUMBER: "[pegel.commands]\nserver = os"}
-OTHER = {"0.9.0rc1": "[pegel.node]\nother = os"}
-OLD = {"0.8.0": "[pegel.commands]\nserver = os"}
+OTHER = {"0.9.0rc1": "[pegel.addons]\nother = os"}
+OLD = {"0.9.0": "[pegel.node]\nlocks = os"}
 
 
 @pytest.fixture
@@ -34,7 +34,7 @@ def install(tmp_path, monkeypatch):
 
 
 def _addons():
-    return sorted(entry_points.declared.__wrapped__().get("pegel.node", ()))
+    return sorted(entry_points.declared.__wrapped__().get("pegel.addons", ()))
 
 
 @pytest.mark.parametrize(

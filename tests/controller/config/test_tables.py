@@ -16,6 +16,7 @@ from pegel_controller.config import (
     TOPIC_CONFIGS,
     Effect,
     InvalidConfigError,
+    broker_keys,
     default_value,
     parse,
     topic_keys,
@@ -29,7 +30,6 @@ SOURCES = [
     ROOT / "broker" / "pegel_broker",
     *ROOT.glob("addons/pegel_addons/*/broker"),
     *ROOT.glob("addons/pegel_addons/*/controller"),
-    ROOT / "addons/pegel_addons/registry",
 ]
 TABLES = ROOT / "controller" / "pegel_controller" / "config"
 # LogConfig is built from settings; a field that nothing reads has no effect.
@@ -49,7 +49,7 @@ def _read() -> tuple[set[str], set[str]]:
             if isinstance(node, ast.Constant) and isinstance(node.value, str):
                 strings.add(node.value)
             elif isinstance(node, ast.Name) and node.id.isupper():  # a constant for a name
-                strings.add(str(getattr(topic_keys, node.id, "")))
+                strings |= {str(getattr(keys, node.id, "")) for keys in (topic_keys, broker_keys)}
             elif isinstance(node, ast.Attribute) and path != LOG_CONFIG:
                 attributes.add(node.attr)
     return strings, attributes

@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from pegel.text.parsing import properties_file
-from pegel_addons.registry.local import up as with_registry
+from pegel_addons.registry.local import process as registry_process
 from pegel_controller.config.broker_keys import STANDARD_AUTHORIZER
 from pegel_deploy.local_cluster import remote_access, up
 from pegel_deploy.local_cluster.layout import ARBITER, BOTH, OBSERVER, REPLICAS, load
@@ -39,18 +39,16 @@ def data(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(up, "Ports", Anywhere)
     monkeypatch.setattr(up, "claim", lambda directory: f"the lock of {directory}")
     monkeypatch.setattr(
-        with_registry, "reserve_port", lambda port, ports: ports.hold(port) and port
+        registry_process, "reserve_port", lambda port, ports: ports.hold(port) and port
     )
     monkeypatch.setattr(remote_access, "socket", MACHINE)
     registry = Mock(url="https://127.0.0.1:5000", user_info="admin:secret")
-    monkeypatch.setattr(with_registry, "RegistryProcess", Mock(return_value=registry))
+    monkeypatch.setattr(registry_process, "RegistryProcess", Mock(return_value=registry))
     return tmp_path / "new" / "data"
 
 
 def start(data: Path, *options: str, code: int = 0) -> Result:
-    done = CliRunner().invoke(
-        with_registry.up, [f"--data-dir={data}", *options], catch_exceptions=False
-    )
+    done = CliRunner().invoke(up.up, [f"--data-dir={data}", *options], catch_exceptions=False)
     assert done.exit_code == code, done.output
     return done
 
@@ -112,9 +110,14 @@ def test_a_secured_cluster_stays_secured_and_keeps_its_secrets(data):
         assert (data / name).stat().st_mode & 0o777 == 0o600
     authority, certificate = data / "authority.pem", data / "node-1/certificate.pem"
     access = "127.0.0.1:9092", ("admin", password), (authority, certificate)
-    with_registry.RegistryProcess.assert_called_once_with(5000, access, data / "registry.log")
+    registry_process.RegistryProcess.assert_called_once_with(5000, access, data / "registry.log")
     up.Supervisor.assert_called_once_with(
-        data, f"the lock of {data}", ANY, "info", "json", registry=with_registry.RegistryProcess()
+        data,
+        f"the lock of {data}",
+        ANY,
+        "info",
+        "json",
+        registry=registry_process.RegistryProcess(),
     )
     assert {"https://127.0.0.1:5000", "admin:secret"} <= set(settings_of(data).values())
 

@@ -17,7 +17,6 @@ from pegel.runtime import entry_points
 from pegel_tools.cli.shared.early_sigterm import exit_on_sigterm
 from pegel_tools.cli.shared.group import OpenGroup
 
-GROUP = "pegel.commands"
 # The module of each built-in command. Finding an entry point would delay every start.
 BUILT_IN = {
     "topics": "pegel_tools.cli.topics.command",
@@ -33,8 +32,6 @@ BUILT_IN = {
     "explain": "pegel_tools.cli.monitoring.explain",
     "exporter": "pegel_tools.cli.monitoring.exporter",
 }
-# An add-on may replace these commands by ones that have more options.
-EXTENDED_GROUP, _EXTENSIBLE = "pegel.extended_commands", {"consume", "produce", "up"}
 # Listed in this order; other installed commands follow by name.
 _ORDER = (
     "up",
@@ -79,9 +76,7 @@ class _Commands(OpenGroup):
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         name = _ALIASES.get(cmd_name, cmd_name)
-        if name in _EXTENSIBLE and name in entry_points.names(EXTENDED_GROUP):
-            self.add_command(entry_points.load(EXTENDED_GROUP, name))
-        elif name in BUILT_IN:
+        if name in BUILT_IN:
             self.add_command(getattr(import_module(BUILT_IN[name]), name))
         return super().get_command(ctx, name)
 
@@ -145,7 +140,6 @@ def _tell_version(context: click.Context, _option: click.Parameter, wanted: bool
 
 @click.group(
     cls=_Commands,
-    entry_point_group=GROUP,
     hints=_HINTS,
     context_settings={"help_option_names": ["-h", "--help"]},
 )

@@ -21,12 +21,12 @@ from pegel_addons.page.broker.viewers import ViewersClients
 from pegel_addons.page.site.answers import answers
 from pegel_addons.page.site.live import Live
 from pegel_addons.page.site.site import PageSite
-from pegel_addons.registry.node_settings import REGISTRY_URL, REGISTRY_USER
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.extension.addon import SiteContext
 from pegel_broker.monitoring.http.access import access_of, may_show_groups
 from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.security.sasl.sasl import BrokerCredentials
+from pegel_controller.config.broker_keys import REGISTRY_URL, REGISTRY_USER
 from pegel_controller.metadata import MetadataImage
 
 

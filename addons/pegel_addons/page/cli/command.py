@@ -12,7 +12,7 @@ import click
 from click.core import ParameterSource
 
 from pegel.text.parsing.addresses import address_here, write_address
-from pegel_addons.registry.cli.option import schema_registry_option, schemas_at
+from pegel_tools.cli.schemas.option import schema_registry_option, schemas_at
 from pegel_tools.cli.shared.options import cluster_options, connect, fail, run
 from pegel_tools.cli.shared.output import echo
 from pegel_tools.cli.shared.signals import ending_signals

@@ -13,6 +13,15 @@ from pegel.runtime.networks.free_ports import HOST, Ports
 from pegel.runtime.processes.own_programs import module_command
 from pegel.text.parsing.addresses import write_address
 from pegel_addons.registry.server.extra import missing_extra
+from pegel_deploy.local_cluster.layout import (
+    ADMIN,
+    AUTHORITY_FILE,
+    CERTIFICATE_FILE,
+    PASSWORD_FILE,
+    USERS_FILE,
+    Layout,
+)
+from pegel_tools.cli.shared.login import read_password
 
 DEFAULT_PORT = 8081
 # Seconds: for the brokers to answer the registry's first requests, and for it to exit.
@@ -25,6 +34,20 @@ class ClusterAccess(NamedTuple):
     bootstrap: str
     login: tuple[str, str] | None
     tls: tuple[Path, Path] | None
+
+
+def new_registry(
+    port: int | None, directory: Path, layout: Layout, ports: Ports
+) -> RegistryProcess:
+    """Prepare the registry of the cluster in ``directory``. Raises click.ClickException."""
+    reserved = reserve_port(port, ports)
+    login, tls = None, None
+    if (directory / USERS_FILE).exists():
+        login = ADMIN, read_password(str(directory / PASSWORD_FILE))
+    if (directory / AUTHORITY_FILE).exists():
+        tls = directory / AUTHORITY_FILE, directory / f"node-{min(layout.nodes)}" / CERTIFICATE_FILE
+    access = ClusterAccess(layout.bootstrap, login, tls)
+    return RegistryProcess(reserved, access, directory / "registry.log")
 
 
 def reserve_port(wanted: int | None, ports: Ports) -> int:

@@ -1,8 +1,10 @@
 """The type of the requests that the pytest fixture ``kafka`` shows to a test."""
 
-from pegel.runtime import entry_points
+from pegel.runtime import addons
 
 __all__ = ["Request"]
 
-_fixture = entry_points.load("pegel.testing.suite", "control")
-Request = _fixture.Request
+_load = addons.named("fixture").fixture_types
+assert _load is not None
+_types = _load()
+Request = _types["Request"]

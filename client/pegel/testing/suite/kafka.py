@@ -1,10 +1,12 @@
 """The types of the pytest fixture ``kafka``."""
 
-from pegel.runtime import entry_points
+from pegel.runtime import addons
 
 __all__ = ["Kafka", "Snapshot", "Topic"]
 
-_fixture = entry_points.load("pegel.testing.suite", "kafka")
-Kafka = _fixture.Kafka
-Snapshot = _fixture.Snapshot
-Topic = _fixture.Topic
+_load = addons.named("fixture").fixture_types
+assert _load is not None
+_types = _load()
+Kafka = _types["Kafka"]
+Snapshot = _types["Snapshot"]
+Topic = _types["Topic"]

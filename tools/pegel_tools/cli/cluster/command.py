@@ -46,7 +46,7 @@ _HINTS = dict.fromkeys(
 ) | {"certificates": "`pegel certificates` shows the certificate of each node."}
 
 
-@click.group(cls=OpenGroup, entry_point_group="pegel.commands.cluster", hints=_HINTS)
+@click.group(cls=OpenGroup, prefix="cluster.", hints=_HINTS)
 def cluster() -> None:
     """Inspect the cluster, balance its load, drain and remove brokers.
 

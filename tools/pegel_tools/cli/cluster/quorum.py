@@ -25,9 +25,7 @@ if TYPE_CHECKING:
 _SILENT_MS = 1_000
 
 
-@click.group(
-    cls=OpenGroup, entry_point_group="pegel.commands.cluster.quorum", invoke_without_command=True
-)
+@click.group(cls=OpenGroup, prefix="cluster.quorum.", invoke_without_command=True)
 @cluster_options
 @json_option()
 @click.pass_context

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Protocol, Unpack
 import click
 
 from pegel.monitoring.lag import total_lag
-from pegel.runtime import entry_points
+from pegel.runtime import addons
 from pegel.text.plurals import counted
 from pegel_tools.cli.groups import offset_reset
 from pegel_tools.cli.groups.dead_members import despite_dead_members
@@ -48,7 +48,6 @@ _STATES = (
     "Assigning",
     "Reconciling",
 )
-_VIEWS = "pegel.group_views"
 _COLORS = {"Stable": "green", "Empty": "yellow", "Dead": "red"}
 _HINTS = {
     "wait --max-wait": "--timeout is the time limit.",
@@ -63,19 +62,20 @@ _topic_filter = partial(
 )
 
 
-class _GroupView(Protocol):
-    """How an add-on shows groups. Its entry point is named after their type."""
+class GroupView(Protocol):
+    """How an add-on shows the groups of one type."""
 
     def describe_lag(self, records: int) -> str: ...
     def print_tables(self, group: GroupDescription, lags: Sequence[PartitionLag]) -> None: ...
     def partition_document(self, lag: PartitionLag) -> Mapping[str, object]: ...
 
 
-def _view_of(group: GroupDescription) -> _GroupView | None:
-    if group.type not in entry_points.names(_VIEWS):
-        return None
-    view: _GroupView = entry_points.load(_VIEWS, group.type)()
-    return view
+def _view_of(group: GroupDescription) -> GroupView | None:
+    for addon in addons.installed():
+        if group.type in addon.group_views:
+            view: GroupView = addon.group_views[group.type]()
+            return view
+    return None
 
 
 def _known_states(

@@ -11,7 +11,7 @@ from bisect import bisect_left
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 import click
 
@@ -24,6 +24,7 @@ from pegel_tools.cli.records.last_records import find_last_records
 from pegel_tools.cli.records.piped_records import LOOK_EVERY, PipedRecords, hides_its_reader
 from pegel_tools.cli.records.printing import DecodedColumns, Style, Wanted, format_batch, select
 from pegel_tools.cli.records.record_format import RecordFormat
+from pegel_tools.cli.schemas.option import schema_registry_option, schemas_at
 from pegel_tools.cli.shared.near_names import note_near_name
 from pegel_tools.cli.shared.options import (
     arguments_checked,
@@ -51,6 +52,7 @@ if TYPE_CHECKING:
     from pegel.client import AsyncClient
     from pegel.consumer.consumer import Consumer
     from pegel.types import ConsumerBatch, TopicPartition
+    from pegel_tools.cli.schemas.decoder import Decoder
 
 _END_POLL = 0.1
 # Seconds for leaving the group after a signal and the last commit; a container gets ten in all.
@@ -70,11 +72,6 @@ _OFFSET_WORDS = {
 
 
 _OnRecords = Callable[["ConsumerBatch", DecodedColumns | None], None]
-
-
-class Decoder(Protocol):
-    async def __call__(self, batch: ConsumerBatch, count: int) -> Sequence[Sequence[str | None]]:
-        """The ``DecodedColumns`` of the first ``count`` records."""
 
 
 def _parse_offset(text: str) -> int | str:
@@ -192,6 +189,7 @@ def _topics(context: click.Context, argument: click.Parameter, given: tuple[str,
     r"%K length of value and key (-1: null), %R length of value as four bytes, \n line end, "
     r"\t tab.",
 )
+@schema_registry_option
 @explains_patterns
 def consume(
     topics: tuple[str, ...],
@@ -216,7 +214,7 @@ def consume(
     idle_timeout: float | None,
     rack: str,
     layout: RecordFormat | None,
-    decoder: Decoder | None = None,  # from the option of an add-on
+    schema_registry: str | None,
 ) -> None:
     """Print the records of TOPICS as lines, until Ctrl-C or SIGTERM.
 
@@ -237,6 +235,7 @@ def consume(
     pegel consume photos -p 0 --offset 7 -n 1 -f %s > cat.jpg
     pegel consume '^orders-(eu|us)' --json
     """
+    decoder = _decoder_for(schema_registry)
     refuse_lists(topics)
     if sys.stdout is None:
         fail("standard output is closed; to discard the records, send them to /dev/null")
@@ -325,6 +324,14 @@ def consume(
         if not from_beginning and offset is None and since is None:
             echo("pegel: reading started at the end; --from-beginning prints all records", err=True)
         fail(f"only {printer.count} of {counted(max_records, 'record')} came")
+
+
+def _decoder_for(schema_registry: str | None) -> Decoder | None:
+    if (schemas := schemas_at(schema_registry)) is None:
+        return None
+    from pegel_tools.cli.schemas.decoder import Decoder
+
+    return Decoder(schemas)
 
 
 def _check_group(skipping: Mapping[str, object]) -> None:

@@ -14,7 +14,7 @@ from pegel_tools.cli.records.input_lines import BYTES, STANDARD_INPUT, Reading
 
 @dataclass(frozen=True, kw_only=True)
 class InputFormats:
-    """The options of the command; ``adapt`` is from an add-on, and may register a schema."""
+    """The options of the command; ``adapt`` encodes with a schema, and may register it."""
 
     separator: bytes | None = None
     headers: Headers = ()

@@ -5,17 +5,18 @@ from __future__ import annotations
 import os
 import shlex
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Literal, cast
 
 import click
 
-from pegel.producer.lines import Split
 from pegel.text.parsing.ack_modes import parse_acks
 from pegel_tools.cli.records.garbage import collect_less_often
 from pegel_tools.cli.records.input_formats import InputFormats
 from pegel_tools.cli.records.input_lines import BYTES, STANDARD_INPUT
+from pegel_tools.cli.schemas.option import schema_registry_option
+from pegel_tools.cli.schemas.writing import schema_adapter, schema_options
 from pegel_tools.cli.shared.options import (
     cluster_options,
     connect,
@@ -244,6 +245,9 @@ def _check_table_options(given: Mapping[str, Any]) -> None:
     help="Print the partition and offsets of records as they are acknowledged.",
 )
 @json_option("Print what was written as one JSON document.")
+@schema_options("value")
+@schema_options("key")
+@schema_registry_option
 def produce(
     topic: str,
     files: tuple[str, ...],
@@ -263,11 +267,15 @@ def produce(
     rate: Rate | None,
     print_offsets: bool,
     as_json: bool,
-    tombstones: bool = False,
-    as_csv: bool = False,
-    key_field: str | None = None,
-    partitioner: Literal["murmur2", "crc32"] | None = None,
-    adapt: Callable[[Split], Split] | None = None,  # for an add-on that extends this command
+    tombstones: bool,
+    as_csv: bool,
+    key_field: str | None,
+    partitioner: Literal["murmur2", "crc32"] | None,
+    schema_registry: str | None,
+    value_schema: str | None,
+    value_message: str | None,
+    key_schema: str | None,
+    key_message: str | None,
 ) -> None:
     """Write each line of the FILEs, or of standard input, to TOPIC as a record.
 
@@ -288,7 +296,15 @@ def produce(
         pegel produce payments --json-lines
     pegel consume orders --exit-at-end --json |
         pegel produce copy --json-lines
+    echo '{"euros": 10}' | pegel produce payments --value-schema payment.avsc
     """
+    adapt = schema_adapter(
+        topic,
+        schema_registry,
+        {"key": (key_schema, key_message), "value": (value_schema, value_message)},
+        json_lines=json_lines,
+        has_keys=json_lines or any(one is not None for one in (key_separator, key, key_field)),
+    )
     _check_files(topic, files)
     if transaction and acks != "all":
         raise click.UsageError("a transaction needs --acks all: leave out --acks")

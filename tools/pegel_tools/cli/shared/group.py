@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from sys import maxsize
 from typing import Any
 
@@ -11,6 +11,8 @@ from click.core import ParameterSource
 
 from pegel.runtime import entry_points
 from pegel_tools.cli.shared import help_layout
+
+_OF_CORE = "pegel.commands"
 
 
 class ConnectionOption(click.Option):
@@ -43,7 +45,7 @@ def _inherited_arguments(group: click.Context, command: click.Command | None) ->
 
 
 def _laid_out(command: click.Command | None) -> click.Command | None:
-    """Lay the help out once the command is complete, with the options of add-ons."""
+    """Move the connection options to the end of the help, and give it Pegel's layout."""
     if command is not None:
         command.params = sorted(command.params, key=lambda one: isinstance(one, ConnectionOption))
         command.context_class = help_layout.Context
@@ -138,17 +140,32 @@ class Group(click.Group):
 
 
 class OpenGroup(Group):
-    """Also has the commands in ``entry_point_group``, and imports each only when it is used."""
+    """Also has the commands that higher packages declare, and imports each only when it is used.
 
-    def __init__(self, *args: Any, entry_point_group: str, **attributes: Any) -> None:
+    Args:
+        prefix: how the declared names of its commands begin, such as "cluster.quorum.".
+    """
+
+    def __init__(self, *args: Any, prefix: str = "", **attributes: Any) -> None:
         super().__init__(*args, **attributes)
-        self._entry_point_group = entry_point_group
+        self._prefix = prefix
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        return sorted({*super().list_commands(ctx), *entry_points.names(self._entry_point_group)})
+        declared = [*entry_points.names(_OF_CORE), *_commands_of_addons()]
+        below = [one.removeprefix(self._prefix) for one in declared if one.startswith(self._prefix)]
+        return sorted({*super().list_commands(ctx), *(name for name in below if "." not in name)})
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        command = super().get_command(ctx, cmd_name)
-        if command is None and cmd_name in entry_points.names(self._entry_point_group):
-            return _laid_out(entry_points.load(self._entry_point_group, cmd_name))
-        return command
+        command, name = super().get_command(ctx, cmd_name), self._prefix + cmd_name
+        if command is not None or "." in cmd_name:
+            return command
+        if name in entry_points.names(_OF_CORE):
+            return _laid_out(entry_points.load(_OF_CORE, name))
+        load = _commands_of_addons().get(name)
+        return None if load is None else _laid_out(load())
+
+
+def _commands_of_addons() -> dict[str, Callable[[], click.Command]]:
+    from pegel.runtime import addons
+
+    return {name: load for addon in addons.installed() for name, load in addon.commands.items()}

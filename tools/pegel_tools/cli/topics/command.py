@@ -99,7 +99,7 @@ _HINTS = {
 }
 
 
-@click.group(cls=OpenGroup, entry_point_group="pegel.commands.topics", hints=_HINTS)
+@click.group(cls=OpenGroup, prefix="topics.", hints=_HINTS)
 def topics() -> None:
     """Create, inspect and change topics.
 

@@ -13,7 +13,7 @@ from pegel.admin.types import (
     TopicDescription,
 )
 from pegel.client import AsyncClient
-from pegel.runtime import entry_points
+from pegel.runtime import addons
 from pegel.types import TopicPartition
 from pegel_tools.health.collecting.gaps import Gaps
 from pegel_tools.health.judging.problem import Problem
@@ -56,12 +56,12 @@ class FeatureCheck(Protocol):
 
 
 def topic_checks() -> list[TopicCheck]:
-    return entry_points.load_all("pegel.health.topics")
+    return [addon.topic_check() for addon in addons.installed() if addon.topic_check]
 
 
 def group_diagnoses() -> list[GroupDiagnosis]:
-    return [new() for new in entry_points.load_all("pegel.health.groups")]
+    return [addon.group_diagnosis() for addon in addons.installed() if addon.group_diagnosis]
 
 
 def feature_checks() -> list[FeatureCheck]:
-    return [new() for new in entry_points.load_all("pegel.health.features")]
+    return [addon.feature_check() for addon in addons.installed() if addon.feature_check]

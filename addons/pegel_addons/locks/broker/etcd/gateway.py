@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
+from functools import lru_cache, partial
 
 from pegel.metrics.http_types import HttpRequest, Page, json_page
 from pegel.metrics.site import SiteRequest, Stream
 from pegel.runtime.scheduling.timeouts import end_tasks
+from pegel_addons.locks.broker.etcd.access import state_refusal
 from pegel_addons.locks.broker.etcd.errors import Code, EtcdError
 from pegel_broker.config.principal import ANONYMOUS, principal_of_user
+from pegel_broker.extension.addon import SiteContext
 from pegel_broker.network.listener import ClientListener
 
 ROOT, VERSION_PATH = "/v3/", "/version"
@@ -89,3 +92,10 @@ class EtcdGateway:
 
     async def close(self) -> None:
         await end_tasks(self._tasks)
+
+
+def new_gateway(node: SiteContext) -> EtcdGateway:
+    refusal = lru_cache(partial(state_refusal, node.config))  # these configs never change
+    return EtcdGateway(
+        lambda: node.components().listener, refusal, is_encrypted=node.config.encrypts_pages
+    )

@@ -11,7 +11,7 @@ import pegel
 from dev.support.registry_client import RegistryClient
 from pegel.schemas.avro_data import avro_reader
 from pegel.schemas.registry import Source
-from pegel_addons.registry.cli.encoders import encoder
+from pegel_tools.cli.schemas.encoders import encoder
 
 DECIMAL = {"type": "bytes", "logicalType": "decimal", "precision": 9}
 FIXED = {"type": "fixed", "name": "F", "size": 2}

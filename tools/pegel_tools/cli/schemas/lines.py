@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from pegel.producer.lines import Columns, Headers, JsonLines, Split, WrongLineError
 from pegel.schemas.framing import KEY_HEADER, VALUE_HEADER
 from pegel.text.parsing.typed_json import Typed, members
-from pegel_addons.registry.cli.encoders import Encode
+from pegel_tools.cli.schemas.encoders import Encode
 
 _ID_HEADERS = {"key": KEY_HEADER, "value": VALUE_HEADER}
 

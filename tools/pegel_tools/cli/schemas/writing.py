@@ -1,32 +1,31 @@
-"""``pegel produce``, with the options that write records with a schema."""
+"""The options with which ``pegel produce`` writes records with a schema."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
 from pegel.schemas.extra import INSTALL_COMMAND
 from pegel.text.untrusted_text import decode_text
-from pegel_addons.registry.cli.copies import CopiedLines
-from pegel_addons.registry.cli.option import chosen_registry, schema_registry_option
-from pegel_tools.cli.records.produce import produce as plain
+from pegel_tools.cli.schemas.copies import CopiedLines
+from pegel_tools.cli.schemas.option import chosen_registry
 from pegel_tools.cli.shared.options import fail
 
 if TYPE_CHECKING:
     from pegel.producer.lines import Split
     from pegel.schemas.registry import New, Registry
-    from pegel_addons.registry.cli.encoders import Encode
+    from pegel_tools.cli.schemas.encoders import Encode
 
 _LATEST = "latest"
 _TYPES = {".avsc": "AVRO", ".proto": "PROTOBUF", ".json": "JSON"}
 _FILE_BYTES_MAX = 4 << 20
-_EXAMPLE = """echo '{"euros": 10}' | pegel produce payments --value-schema payment.avsc"""
 
 
-def _schema_options(field: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
+def schema_options(field: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Add the options for the schema of the "key" or the "value"."""
     schema = click.option(
         f"--{field}-schema",
         metavar="FILE|latest",
@@ -42,51 +41,46 @@ def _schema_options(field: str) -> Callable[[Callable[..., None]], Callable[...,
     return lambda function: schema(message(function))
 
 
-@click.command(
-    params=list(plain.params),
-    context_settings=plain.context_settings,
-    help=f"{(plain.help or '').rstrip()}\n    {_EXAMPLE}",
-)
-@_schema_options("value")
-@_schema_options("key")
-@schema_registry_option
-def produce(
+def schema_adapter(
+    topic: str,
     schema_registry: str | None,
-    value_schema: str | None,
-    value_message: str | None,
-    key_schema: str | None,
-    key_message: str | None,
-    **options: Any,
-) -> None:
-    assert plain.callback is not None
-    chosen = {"key": (key_schema, key_message), "value": (value_schema, value_message)}
+    chosen: Mapping[str, tuple[str | None, str | None]],
+    *,
+    json_lines: bool,
+    has_keys: bool,
+) -> Callable[[Split], Split] | None:
+    """Check the options, and return what changes the splitting of lines, if anything does.
+
+    Args:
+        chosen: the schema and the Protobuf message that were given for "key" and for "value".
+
+    Raises:
+        click.UsageError: the options do not fit together, or a schema cannot be read.
+    """
     for field, (schema, message) in chosen.items():
         if message is not None and schema is None:
             raise click.UsageError(f"--{field}-message needs --{field}-schema")
 
     def with_notes(split: Split) -> Split:
-        if not options["json_lines"]:
+        if not json_lines:
             return split
         copied = [field for field, (schema, _) in chosen.items() if schema is None]
         return CopiedLines(split, copied, lambda note: click.echo(note, err=True))
 
-    if key_schema is None and value_schema is None:
+    if all(schema is None for schema, _ in chosen.values()):
         source = click.get_current_context().get_parameter_source("schema_registry")
         if source is click.core.ParameterSource.COMMANDLINE:
             raise click.UsageError("--schema-registry needs --value-schema or --key-schema")
-        plain.callback(**options, adapt=with_notes if options["json_lines"] else None)
-        return
+        return with_notes if json_lines else None
     if not schema_registry:
         raise click.UsageError("a schema needs a registry: add --schema-registry URL")
-    sources = options["key_separator"], options["key"], options["key_field"]
-    has_keys = options["json_lines"] or any(source is not None for source in sources)
-    if key_schema is not None and not has_keys:
+    if chosen["key"][0] is not None and not has_keys:
         raise click.UsageError(
             "--key-schema needs keys: add --key-separator, --key-field or --json-lines"
         )
 
     from pegel.schemas.registry import Registry
-    from pegel_addons.registry.cli.lines import EncodedLines
+    from pegel_tools.cli.schemas.lines import EncodedLines
 
     registry = Registry(*chosen_registry(schema_registry))
     wanted = {
@@ -97,12 +91,12 @@ def produce(
 
     def with_schemas(split: Split) -> Split:
         encoders = {
-            field: _encoder(registry, f"{options['topic']}-{field}", new, message)
+            field: _encoder(registry, f"{topic}-{field}", new, message)
             for field, (new, message) in wanted.items()
         }
         return with_notes(EncodedLines(split, encoders))
 
-    plain.callback(**options, adapt=with_schemas)
+    return with_schemas
 
 
 def _read(name: str, option: str) -> New:
@@ -124,7 +118,7 @@ def _read(name: str, option: str) -> New:
 def _encoder(registry: Registry, subject: str, new: New | None, message: str | None) -> Encode:
     """Registers ``new``; without it, uses the latest version. Exits if that fails."""
     from pegel.errors import SchemaRegistryError
-    from pegel_addons.registry.cli.encoders import encoder
+    from pegel_tools.cli.schemas.encoders import encoder
 
     try:
         if new is None:

@@ -28,7 +28,7 @@ def encoder(number: int, source: Source, message: str | None) -> Encode:
 def _avro(number: int, source: Source) -> Encode:
     from pegel.schemas.avro_codec import avro_writer, parse
     from pegel.schemas.avro_references import self_contained
-    from pegel_addons.registry.cli.avro_json import AvroJson
+    from pegel_tools.cli.schemas.avro_json import AvroJson
 
     write = avro_writer(parse(source), frame(number))
     values = AvroJson(self_contained(source.text, source.references))

@@ -3,29 +3,17 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-import click
-
-from pegel_addons.registry.cli.option import schema_registry_option, schemas_at
-from pegel_tools.cli.records.consume import consume as plain
+from pegel.schemas.framing import KEY_HEADER, VALUE_HEADER, Framed, framed
 from pegel_tools.cli.shared.output import echo
 
 if TYPE_CHECKING:
-    from pegel.schemas.framing import Framed
     from pegel.schemas.reader import Schemas
     from pegel.types import ConsumerBatch
 
 
-@click.command(params=list(plain.params), help=plain.help)
-@schema_registry_option
-def consume(schema_registry: str | None, **options: Any) -> None:
-    assert plain.callback is not None
-    schemas = schemas_at(schema_registry)
-    plain.callback(**options, decoder=None if schemas is None else _Decoder(schemas))
-
-
-class _Decoder:
+class Decoder:
     """Decodes records written with a schema registry; reports only once what cannot be decoded."""
 
     def __init__(self, schemas: Schemas) -> None:
@@ -33,8 +21,7 @@ class _Decoder:
         self._told: set[tuple[int | str, str]] = set()
 
     async def __call__(self, batch: ConsumerBatch, count: int) -> list[list[str | None]]:
-        from pegel.schemas.framing import KEY_HEADER, VALUE_HEADER, framed
-
+        """Return the ``DecodedColumns`` of the first ``count`` records."""
         headers = batch.headers[:count]
         keys = [framed(k, h, KEY_HEADER) for k, h in zip(batch.keys, headers, strict=False)]
         values = [framed(v, h, VALUE_HEADER) for v, h in zip(batch.values, headers, strict=False)]

@@ -16,10 +16,10 @@ from dev.support.schema_registry import SchemaRegistry, schema_registry
 from pegel import AsyncClient
 from pegel.producer.lines import JsonLines, PlainLines, WrongLineError
 from pegel.schemas.registry import Registry, Source
-from pegel_addons.registry.cli.copies import CopiedLines
-from pegel_addons.registry.cli.encoders import encoder
-from pegel_addons.registry.cli.lines import EncodedLines
-from pegel_addons.registry.cli.produce import produce
+from pegel_tools.cli.records.produce import produce
+from pegel_tools.cli.schemas.copies import CopiedLines
+from pegel_tools.cli.schemas.encoders import encoder
+from pegel_tools.cli.schemas.lines import EncodedLines
 from tests.client.schemas.written import ADDRESS, ORDER, Headers, avro, protobuf
 from tests.tools.cli.harness import fake_cluster, pegel
 
