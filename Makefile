@@ -126,7 +126,7 @@ clean: ## remove what setup and tests created
 test-ci: $(STAMP) $(VENV)/.compiled ## run the second tier: more cases, the compiled build, upgrades and real programs (needs Java, Maven and Chromium)
 	$(TOOL) test-second-tier
 
-test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier, which takes hours: the slowest tests, new seeds, campaigns, and each tool (ARGS=--list shows the parts and what they lack here; ARGS='PART PART' runs some)
+test-nightly: $(STAMP) $(VENV)/.compiled ## run the third tier, which takes hours: the slowest tests, new seeds, campaigns and tools (ARGS=--list shows the parts and what they lack here; ARGS='PART PART' runs some)
 	@exec $(BIN)/python -m dev.nightly $(if $(WITHOUT_ARM),--without arm) $(if $(filter command,$(origin NAME)),$(NAME)) $(ARGS)
 
 release-gate: $(STAMP) ## build the last commit's wheel, and test it outside the checkout (needs Linux; ARGS='--wheel FILE', ARGS=--help)

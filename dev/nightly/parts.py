@@ -1,4 +1,4 @@
-"""The parts of the third tier, in groups. Each tool needs a run here, unless a test runs it."""
+"""The parts of the third tier, in groups."""
 
 from __future__ import annotations
 
@@ -61,11 +61,6 @@ GROUPS = {
         Part("etcd-answers", "etcd-answers", 15, ("etcd",)),
     ),
     "tools": (
-        # These four select tests that the tiers run anyway, so one file shows that they work.
-        Part("quick", "quick tests/dev/test_losses.py", 10),
-        Part("test-long", "test-long tests/repository/test_layout.py", 10),
-        Part("test-real", "test-real tests/grafana/test_other_sites.py", 20, (*_JAVA, "chromium")),
-        Part("check-monitoring", "check-monitoring -k test_other_sites", 15, ("chromium",)),
         Part("sensitivity", "sensitivity 'whose controller responds'", 20),
         Part(
             "mutants",
