@@ -97,7 +97,7 @@ else:
 
 def __getattr__(name: str) -> object:
     if name == "__version__":
-        return import_module("pegel.runtime.version").current_version()
+        return import_module("pegel.runtime.version").NUMBER
     if name not in _EXPORTS:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     module, _, name_there = _EXPORTS[name].partition(":")

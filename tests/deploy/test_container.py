@@ -322,7 +322,7 @@ def test_the_image_is_built_from_all_packages_and_without_keys() -> None:
     build = tomllib.loads((root / "pyproject.toml").read_text())["tool"]["hatch"]["build"]
     assert "*" in lines
     assert set(build["dev-mode-dirs"]) < copied
-    assert all((root / name).exists() for name in copied if not name.startswith(".git/"))
+    assert all((root / name).exists() for name in copied)
 
 
 def test_the_image_keeps_the_user_of_earlier_releases() -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from pegel.protocol.build import BUILD
 from pegel.protocol.record_batch.fields import IS_COMPILED
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel_bench.probes.interpreter import is_optimized
 
 _COPIED_BYTES = 64 << 20
@@ -33,7 +33,7 @@ def environment() -> dict[str, object]:
         "compiled": IS_COMPILED,
         "build": BUILD,
         "packages": {
-            "pegel": current_version(),
+            "pegel": NUMBER,
             **{name: _version(name) for name in ("uvloop", "confluent-kafka")},
         },
     }

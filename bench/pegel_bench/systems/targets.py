@@ -16,7 +16,7 @@ import pegel
 from pegel.config import ClientOptions, parse_bootstrap
 from pegel.errors import ConnectionFailedError, NoTokenError, PegelError, is_shut_out
 from pegel.protocol.build import BUILD
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.testing import ClusterError, LocalCluster
 from pegel.text.plurals import counted
 from pegel_bench.load.access import access
@@ -230,7 +230,7 @@ def _first(plan: Plan, stack: contextlib.ExitStack, say: Say) -> Target:
     return Target(
         "pegel",
         cluster.bootstrap,
-        f"Pegel {current_version()} ({BUILD}), Python {python}",
+        f"Pegel {NUMBER} ({BUILD}), Python {python}",
         cluster,
         settings,
         another=make,

@@ -9,7 +9,7 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
-from pegel.runtime.version import own_distribution
+from pegel.runtime.version import NUMBER
 
 if TYPE_CHECKING:
     from importlib.metadata import Distribution, EntryPoint
@@ -25,19 +25,27 @@ class InstallationError(ImportError):
 def declared() -> dict[str, dict[str, EntryPoint]]:
     """Return the entry points by group and name. Raises InstallationError."""
     groups: dict[str, dict[str, EntryPoint]] = {}
-    for point in (own_distribution() or _of_other_release()).entry_points:
+    for point in _own_distribution().entry_points:
         groups.setdefault(point.group, {})[point.name] = point
     return groups
 
 
-def _of_other_release() -> Distribution:
-    """Return the metadata that an editable checkout keeps from the day of its installation.
+def _own_distribution() -> Distribution:
+    """Return the installed metadata, preferably that of this release.
 
-    Metadata without the group of add-ons is refused. With it, nodes would run without queues and
-    locks, and commands would skip the add-ons' checks, without an error.
+    That of another release may come first: ``pip install --target --upgrade`` leaves it behind. And
+    an editable checkout has only the metadata from the day of its installation.
+
+    Another release's metadata without the group of add-ons is refused. With it, nodes would run
+    without queues and locks, and commands would skip the add-ons' checks, without an error.
     """
+    # This import takes a tenth of a command's time, and many commands do not need it.
     from importlib.metadata import distributions
 
+    for found in distributions(name="pegel"):
+        # ``found.version`` would import a parser of e-mails, and fail for an empty folder.
+        if f"Version: {NUMBER}" in (found.read_text("METADATA") or "").splitlines():
+            return found
     for found in distributions(name="pegel"):
         if "pegel.addons" in found.entry_points.groups:
             return found

@@ -16,7 +16,7 @@ from pegel.consumer.interceptors import ConsumerInterceptor
 from pegel.errors import DeserializationError, PegelError
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.types import (
     CommittedOffset,
     ConsumerBatch,
@@ -67,7 +67,7 @@ class OpenTelemetry(ProducerInterceptor[Any, Any], ConsumerInterceptor[Any, Any]
         except ImportError as error:
             error.add_note("it comes with: pip install opentelemetry-api")
             raise
-        self._tracer = found.get_tracer("pegel", current_version(), tracer_provider, _CONVENTIONS)
+        self._tracer = found.get_tracer("pegel", NUMBER, tracer_provider, _CONVENTIONS)
         self._client: ClientInfo | None = None
         self._group: str | None = None
 

@@ -7,7 +7,7 @@ from math import ceil, isinf
 from statistics import median_high, median_low
 
 from pegel.runtime.clock import Clock
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel_controller.control.controller import Controller
 from pegel_controller.node.second_processes import SecondProcesses
 from pegel_controller.raft.runner import RaftRunner
@@ -101,7 +101,7 @@ class NodeLinks:
                 found.setdefault(node_id, NodeStatus(node_id, 0, unreachable))
         own = self._raft.node_id
         found.setdefault(own, NodeStatus(own))
-        versions = self._versions | {own: current_version()}
+        versions = self._versions | {own: NUMBER}
         second_hosts = self.second_processes.hosts(now)
         slowness = self._controller.brokers.slowness
         slow, overloaded = slowness.slow, slowness.overloaded(now)

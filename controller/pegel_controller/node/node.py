@@ -19,7 +19,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime import World
 from pegel.runtime.logging.log_events import Event, LogLimit
 from pegel.runtime.scheduling.timeouts import time_limit
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel_controller.control.controller import Controller, NotActiveError
 from pegel_controller.control.options import ControllerOptions
 from pegel_controller.metadata import (
@@ -494,7 +494,7 @@ class ControllerNode:
             log_id=self.log_id(),
             recovery=self._recovery(),
             recovery_time=recovery_time_of(self.image),
-            version=current_version(),
+            version=NUMBER,
         )
 
     def _refuse_old_release(self, hello: HelloRequest) -> None:

@@ -14,7 +14,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Network, World
 from pegel.runtime.logging.log_events import LogLimit
 from pegel.runtime.scheduling.timeouts import end_tasks, time_limit, within
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.text.plurals import span
 from pegel_controller.metadata.log_id import are_different
 from pegel_controller.metadata.wire import Wire
@@ -316,7 +316,7 @@ class ControllerChannel:
             self._node_id,
             ROLE_BROKER,
             self._cluster_id(),
-            version=current_version(),
+            version=NUMBER,
             log_id=self.log_id(),
             called_id=target,
         )

@@ -16,7 +16,7 @@ from pegel.protocol.errors import ErrorCode
 from pegel.runtime import Network, World
 from pegel.runtime.logging.log_events import LogLimit
 from pegel.runtime.scheduling.timeouts import end_tasks, retrieve, time_limit
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel_controller.rpc.dialing import dial
 from pegel_controller.rpc.framing import Frame, RpcConnection, RpcError, RpcRefusedError
 from pegel_controller.rpc.hello import (
@@ -316,7 +316,7 @@ class RaftLinks:
             self._node_id,
             ROLE_CONTROLLER,
             self._cluster_id(),
-            version=current_version(),
+            version=NUMBER,
             features=self._features,
             log_id=self._log_id(),
             called_id=peer,

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 from pegel.runtime import World
 from pegel.runtime.scheduling.timeouts import time_limit
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.node.run import real_world
 from pegel_broker.security.node_secrets import read_secrets
@@ -56,7 +56,7 @@ async def ask_for_leaders(
     network = (_as_controller(world, config) if config else world).network
     # Without a log id, the call has no effect on a controller that is empty or has another log.
     cluster_id = config.cluster_id if config else ""
-    hello = HelloRequest(node_id, ROLE_BROKER, cluster_id, version=current_version())
+    hello = HelloRequest(node_id, ROLE_BROKER, cluster_id, version=NUMBER)
     leaders: dict[int, int | None] = {}
 
     async def ask(other: int, address: tuple[str, int]) -> None:

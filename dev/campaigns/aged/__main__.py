@@ -20,7 +20,7 @@ from dev.campaigns.aged.history import History
 from dev.campaigns.aged.trial import Result, Trial
 from pegel.errors import PegelError
 from pegel.protocol.build import BUILD
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.testing import ClusterError, LocalCluster
 from pegel_bench.systems.kafka import KafkaCluster, missing_tools
 from pegel_tools.cli.shared.value_types import Directory
@@ -71,7 +71,7 @@ def aged(scale: float, kafka: bool, settings: tuple[str, ...], data_dir: str | N
     logging.getLogger("pegel").setLevel(logging.ERROR)  # clients warn about each killed broker
     history = History(scale, int(time.time() * 1000))
     try:
-        say(f"Pegel {current_version()} ({BUILD})")
+        say(f"Pegel {NUMBER} ({BUILD})")
         own = dict(setting.split("=", 1) for setting in settings)
         results = {report.PEGEL: run(LocalCluster(3, data_dir, own), history, say)}
         if kafka:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pegel
 from dev.support.node import running_node
 from pegel.admin.types import NodeDescription
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel_tools.health.collecting.examination import examine
 
 
@@ -16,7 +16,7 @@ async def test_a_single_node_has_no_problems_and_no_redundancy() -> None:
         host, port = node.node.addresses.client
         async with pegel.AsyncClient(f"{host}:{port}") as client:
             assert await client.admin.describe_nodes() == [
-                NodeDescription(node.node.config.node_id, version=current_version())
+                NodeDescription(node.node.config.node_id, version=NUMBER)
             ]
             found = await examine(client, 10.0)
             assert found.problems == []

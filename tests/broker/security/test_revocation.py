@@ -14,7 +14,7 @@ from dev.support.node import running_node
 from dev.support.waiting import until
 from dev.support.world import real_world
 from pegel.metrics import users_file
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.security import revocation
 from pegel.security.tls import page_contexts
 from pegel_broker.security import node_secrets, tls, token_issuers
@@ -78,7 +78,7 @@ async def test_a_node_secret(text):
                         network,
                         Owner(),
                         at,
-                        HelloRequest(9, ROLE_BROKER, version=current_version()),
+                        HelloRequest(9, ROLE_BROKER, version=NUMBER),
                         secrets,
                     )
                 )[0]

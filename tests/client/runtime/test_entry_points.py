@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from pegel.runtime import entry_points, version
+from pegel.runtime import entry_points
 from pegel.runtime.version import NUMBER
 
 # By version, the entry points of a distribution.
-TODAY = {f"{NUMBER}+g1a2b3c4d": "[pegel.addons]\ntoday = os"}
+TODAY = {NUMBER: "[pegel.addons]\ntoday = os"}
 WITHOUT_ADDONS = {NUMBER: "[pegel.commands]\nserver = os"}
 OTHER = {"0.9.0rc1": "[pegel.addons]\nother = os"}
 OLD = {"0.9.0": "[pegel.node]\nlocks = os"}
@@ -58,12 +58,3 @@ def test_metadata_that_would_hide_the_addons_is_refused(install, distributions):
     install(distributions)
     with pytest.raises(entry_points.InstallationError, match="install Pegel again"):
         _addons()
-
-
-@pytest.mark.parametrize(("distributions", "expected"), [(OLD | TODAY, *TODAY), (OLD, NUMBER)])
-def test_an_installation_does_not_report_a_leftover_version(
-    install, monkeypatch, tmp_path, distributions, expected
-):
-    install(distributions)
-    monkeypatch.setattr(version, "__file__", str(tmp_path / "site/pegel/runtime/version.py"))
-    assert version.current_version.__wrapped__() == expected

@@ -10,7 +10,7 @@ import pytest
 from dev.support.waiting import until
 from dev.support.world import real_world
 from pegel.protocol.errors import ErrorCode
-from pegel.runtime.version import NUMBER, current_version
+from pegel.runtime.version import NUMBER
 from pegel_controller.control import deferred_changes
 from pegel_controller.metadata import MetadataImage, decode_records, encode_snapshot
 from pegel_controller.metadata.history import BROKER_FENCED
@@ -215,7 +215,7 @@ async def test_the_active_controller_knows_the_version_of_each_node(tmp_path: Pa
         def known() -> dict[int, str]:
             return {node.node_id: node.version for node in active.node_links.describe().nodes}
 
-        same = dict.fromkeys((*cluster.voters, 7), current_version())
+        same = dict.fromkeys((*cluster.voters, 7), NUMBER)
         await until(lambda: known() == same, "each has said hello")
 
 

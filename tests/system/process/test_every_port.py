@@ -21,7 +21,7 @@ from dev.support.node import free_port
 from dev.support.waiting import wait_until
 from dev.support.world import real_world
 from pegel.runtime.tls.encryption import EncryptedNetwork
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.testing import LocalCluster
 from pegel_controller.rpc.framing import RpcError
 from pegel_controller.rpc.hello import ROLE_BROKER, HelloRequest, open_rpc
@@ -162,7 +162,7 @@ async def try_as_node_and_client(port, tls, authority):
     network = real_world(1).network
     if tls is not None:
         network = EncryptedNetwork(network, to_connect=lambda: tls)
-    hello = HelloRequest(9, ROLE_BROKER, version=current_version())
+    hello = HelloRequest(9, ROLE_BROKER, version=NUMBER)
     with pytest.raises((RpcError, OSError)):  # TimeoutError is an OSError
         await asyncio.wait_for(open_rpc(network, Owner(), ("127.0.0.1", port), hello), 2)
     async with pegel.AsyncClient(f"127.0.0.1:{port}", tls=tls and authority) as client:

@@ -129,10 +129,10 @@ class _Commands(OpenGroup):
 def _tell_version(context: click.Context, _option: click.Parameter, wanted: bool) -> None:
     if wanted:
         from pegel.protocol.build import ADVICE, BUILD
-        from pegel.runtime.version import current_version
+        from pegel.runtime.version import NUMBER
         from pegel_tools.cli.shared.output import echo, echo_wrapped
 
-        echo(f"pegel, version {current_version()} ({BUILD})")
+        echo(f"pegel, version {NUMBER} ({BUILD})")
         if BUILD in ADVICE and sys.stdout.isatty():  # Scripts read the last word.
             echo_wrapped("", ADVICE[BUILD])
         context.exit()

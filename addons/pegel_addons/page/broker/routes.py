@@ -12,7 +12,7 @@ from pegel.errors import PegelError
 from pegel.metrics.access import Access
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime import Clock
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.schemas.reader import Schemas
 from pegel.schemas.registry import Registry
 from pegel.security.credentials import Credentials
@@ -70,7 +70,7 @@ def new_page(node: SiteContext) -> PageSite:
         shows_groups=may_show_groups(config),
         is_outdated=lambda: components().is_out_of_touch,
     )
-    about = {"node": config.node_id, "version": current_version()}
+    about = {"node": config.node_id, "version": NUMBER}
     return PageSite(live, clients, look_up, about, answers(schemas_of(config, world.clock)))
 
 

@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from pegel.metrics.http import HttpRequest, Page, json_page
 from pegel.monitoring.accepted import Accepted, accepted
 from pegel.runtime.clock import give_way
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.text.parsing.addresses import write_address
 from pegel.text.plurals import counted
 from pegel_broker.coordinator.group.registry import state_of, type_of
@@ -185,7 +185,7 @@ def node_view(node: NodeComponents) -> Page:
     config = node.config
     head: Entry = {
         "node_id": config.node_id,
-        "version": current_version(),
+        "version": NUMBER,
         "roles": sorted(config.roles),
         "rack": config.rack,
         "data_dir": config.data_dir,

@@ -16,7 +16,7 @@ from pegel.metrics import Histogram, Metric, Point, Reading, read
 from pegel.monitoring.cut_links import cut_links
 from pegel.protocol.errors import ErrorCode
 from pegel.runtime.processes.cgroups import memory_limit
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.security.acl.rules import Resource
 from pegel_broker.coordinator.group.registry import generation_of
 from pegel_broker.log.directory.log_directory import LogDirectory
@@ -79,7 +79,7 @@ class NodeCollector:
         self._led_moves, self._all_moves = ReassignmentReadings(pause), ReassignmentReadings(pause)
         self._image: MetadataImage | None = None
         self._image_facts = (0, 0, 0.0)
-        self._build = (current_version(), ".".join(map(str, sys.version_info[:3])))
+        self._build = (NUMBER, ".".join(map(str, sys.version_info[:3])))
 
     def readings(self) -> Iterator[Reading]:
         node = self._components()

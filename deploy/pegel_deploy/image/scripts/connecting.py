@@ -13,7 +13,7 @@ from pathlib import Path
 import click
 
 import pegel
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.text.parsing.pairs import split_pair
 from pegel_deploy.image.conventions import ContainerError
 from pegel_deploy.image.forming import UnreachableError
@@ -49,7 +49,7 @@ class Once(argparse.Action):
 
 def parser_of(name: str) -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(f"{name}.sh")
-    parser.add_argument("--version", action="version", version=current_version())
+    parser.add_argument("--version", action="version", version=NUMBER)
     cluster = parser.add_mutually_exclusive_group(required=True)
     cluster.add_argument("--bootstrap-server", "--broker-list", "-b")
     cluster.add_argument("--zookeeper")
