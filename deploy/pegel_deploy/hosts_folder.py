@@ -17,7 +17,7 @@ from pegel_deploy.plan import ClusterPlan, Host
 from pegel_deploy.settings import SHARED_FILE, PlanError
 
 REGISTRY_UNIT = "pegel-registry.service"
-_WITHOUT_ASYNC = ("pegel-0.8.", "pegel-0.9.0-")  # the wheels that lack async.brokers
+_WITHOUT_ASYNC = "pegel-0.9.0-"  # the wheel that lacks async.brokers
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,8 +77,7 @@ def write_plan(
         raise PlanError(
             f"--async: {package.name} is older than that feature; give a newer --package"
         )
-    for_0_8 = package.name.startswith("pegel-0.8.")
-    found = _Settings(output, plan, sync, async_hosts, earlier.brokers, for_0_8=for_0_8)
+    found = _Settings(output, plan, sync, async_hosts, earlier.brokers)
     if settings.async_brokers(found.shared) and package.name.startswith(_WITHOUT_ASYNC):
         raise PlanError(
             f"{package.name} is older than async.brokers, so the cluster would refuse its nodes: "
@@ -209,8 +208,7 @@ def _planned_package(output: Path, name: str) -> Path:
 class _Settings:
     """The settings files of a plan, checked but not yet written. Raises PlanError.
 
-    ``for_0_8`` says that the hosts will run 0.8.0, as after a rollback. ``brokers_before`` is
-    the number of brokers on each host in the last run.
+    ``brokers_before`` is the number of brokers on each host in the last run.
 
     Attributes:
         shared: the text of the file for all hosts.
@@ -224,10 +222,7 @@ class _Settings:
         sync: bool | None,
         async_hosts: Sequence[str],
         brokers_before: int,
-        *,
-        for_0_8: bool,
     ) -> None:
-        self._for_0_8 = for_0_8
         self._before = {host: read_if_there(output / host.settings_path) for host in plan.hosts}
         for host, text in self._before.items():
             settings.parsed(host.settings_path, text)  # for the right line numbers in errors
@@ -235,8 +230,7 @@ class _Settings:
         self.shared = read_if_there(output / SHARED_FILE) or settings.SHARED_HEADER
         self._shared_before = settings.for_all_hosts(self.shared)
         self._moved = self._share_what_all_have()
-        if not for_0_8:
-            self.shared = settings.with_sync(self.shared, sync)
+        self.shared = settings.with_sync(self.shared, sync)
         if async_hosts:
             self.shared = settings.with_async(self.shared, planning.async_ids(plan, async_hosts))
         elif named := settings.async_brokers(self.shared):
@@ -249,8 +243,6 @@ class _Settings:
         self.by_node = {
             host: settings.parsed(host.settings_path, text) for host, text in self.texts.items()
         }
-        if for_0_8:
-            settings.check_for_0_8({h.settings_path: s for h, s in self.by_node.items()}, sync)
         self._without_effect: list[str] = []
         self._configs = self._check(plan)
 
@@ -302,8 +294,7 @@ class _Settings:
         yield from dict.fromkeys(self._without_effect)
         yield from settings.exceptions({h.settings_path: self._own_settings(h) for h in self._own})
         yield from planning.demoted_admin(self.by_node.values())
-        describe = settings.power_failure_in_0_8 if self._for_0_8 else settings.power_failure
-        yield describe(self._configs)
+        yield settings.power_failure(self._configs)
         named = settings.async_brokers(self.shared)
         if far := list(dict.fromkeys(host.name for host in self.texts if host.node_id in named)):
             yield (

@@ -49,7 +49,7 @@ _ALIVE = ("start", "running")  # of the sub-states of a service
 _SETTING = re.compile(r"^[ \t]*([^#!\s=:]+)[ \t]*[=: \t](.*)", re.MULTILINE)
 _PRIVATE = re.compile(r"password|secret|jaas|\.key$|user\.info")
 # In the output of `pegel --version`: a release that does not work together with later ones.
-_TOO_OLD = re.compile(r"version (0\.[0-7]\.\S+)")
+_TOO_OLD = re.compile(r"version (0\.[0-8]\.\S+)")
 
 
 class InstallError(Exception):
@@ -417,18 +417,18 @@ class Installer:
     def _check_releases(self) -> None:
         if old := self._too_old(self._release):
             raise InstallError(
-                f"these files cannot install Pegel {old}: plan again with a --package of 0.8.0 or "
+                f"these files cannot install Pegel {old}: plan again with a --package of 0.9.0 or "
                 "later"
             )
         if any(map(self._is_active, self._nodes)) and (old := self._too_old(self._current)):
             raise InstallError(
                 f"this host runs Pegel {old}, which does not work together with the new release: "
-                "upgrade all hosts to 0.8.0 first, or stop Pegel on all hosts "
+                "upgrade all hosts to 0.9.0 first, or stop Pegel on all hosts "
                 "(`systemctl stop 'pegel*'`) and then install on each"
             )
 
     def _too_old(self, release: Path) -> str:
-        """The version in this virtual environment if it is older than 0.8.0, else ""."""
+        """The version in this virtual environment if it is older than 0.9.0, else ""."""
         found = _TOO_OLD.search(
             self._system.run(release / "bin/pegel", "--version", check=False).stdout
         )

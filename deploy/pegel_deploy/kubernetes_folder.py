@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import asdict, replace
 from pathlib import Path
@@ -17,9 +16,6 @@ from pegel_deploy.kubernetes import Options
 from pegel_deploy.local_cluster.layout import new_cluster_id
 
 SETTINGS_FILE = "server.properties"
-# Matches an image of release 0.8, which does not sync by default and so gets another note on power
-# failures. Users name such an image for a rollback, and only its tag shows the release.
-_TAG_OF_0_8 = re.compile(r":v?0\.8\b")
 
 
 def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -> list[str]:
@@ -76,8 +72,6 @@ def write_manifests(output: Path, given: Mapping[str, Any], sync: bool | None) -
     }.items():
         save(output / name, content)
     _write_secrets(output / "secrets", authority, options)
-    if _TAG_OF_0_8.search(options.image):
-        return [*notes, settings.power_failure_in_0_8([config], SETTINGS_FILE)]
     return [*notes, settings.power_failure([config])]
 
 

@@ -247,36 +247,6 @@ def power_failure(nodes: Collection[NodeConfig]) -> str:
     return f"{_SOME_LOST} ({CACHING_KEY}=true); --sync keeps them"
 
 
-def check_for_0_8(nodes: Mapping[str, Mapping[str, str]], sync: bool | None) -> None:
-    """Refuse ``write.caching`` and the options that control it, because 0.8.0 lacks that setting.
-
-    Args:
-        nodes: each node's settings, by the name of its file.
-        sync: True for ``--sync``, False for ``--no-sync``, and None if neither was given.
-
-    Raises:
-        PlanError: one of the options was given, or a node has the setting.
-    """
-    if sync is not None:
-        raise PlanError(
-            f"--sync and --no-sync do not apply to the package of 0.8.0, which syncs only with "
-            f"{FLUSH_KEY}=1: leave the option out, and add or delete that line in {SHARED_FILE}"
-        )
-    for name, found in nodes.items():
-        if CACHING_KEY in found:
-            raise PlanError(
-                f"the package of 0.8.0 does not start with {CACHING_KEY}: delete that setting "
-                f"from {SHARED_FILE}, or from the end of {name}"
-            )
-
-
-def power_failure_in_0_8(nodes: Collection[NodeConfig], file: str = SHARED_FILE) -> str:
-    """Say what a power failure of the whole site costs with 0.8.0, which syncs only on request."""
-    if all(value_now(MetadataImage(), node.settings, FLUSH_KEY) == 1 for node in nodes):
-        return _ALL_KEPT
-    return f"{_SOME_LOST} with 0.8.0; {FLUSH_KEY}=1 in {file} keeps them"
-
-
 def _syncs_by_default(node: NodeConfig) -> bool:
     caching, flush = (
         value_now(MetadataImage(), node.settings, k) for k in (CACHING_KEY, FLUSH_KEY)

@@ -331,14 +331,14 @@ def test_a_refused_setting_names_the_installed_file(host: FakeHost) -> None:
     assert "/etc/pegel/key" in host.refusal().splitlines()
 
 
-def test_a_release_before_0_8_0_is_neither_installed_nor_joined(host: FakeHost) -> None:
+def test_a_release_before_0_9_0_is_neither_installed_nor_joined(host: FakeHost) -> None:
     _set(host, "log.retention.hours=48")
-    host.answers["RELEASE/bin/pegel --version"] = (0, "pegel, version 0.7.0 (compiled)\n", "")
-    assert "cannot install Pegel 0.7.0" in host.refusal()
+    host.answers["RELEASE/bin/pegel --version"] = (0, "pegel, version 0.8.0 (compiled)\n", "")
+    assert "cannot install Pegel 0.8.0" in host.refusal()
     host.answers["RELEASE/bin/pegel --version"] = (0, "pegel, version 0.10.0\n", "")
-    host.answers["/opt/pegel/bin/pegel --version"] = (0, "pegel, version 0.7.0\n", "")
-    assert "upgrade all hosts to 0.8.0 first, or stop" in host.refusal()
     host.answers["/opt/pegel/bin/pegel --version"] = (0, "pegel, version 0.8.0\n", "")
+    assert "upgrade all hosts to 0.9.0 first, or stop" in host.refusal()
+    host.answers["/opt/pegel/bin/pegel --version"] = (0, "pegel, version 0.9.0\n", "")
     assert host.install() == ""
 
 

@@ -299,17 +299,9 @@ def test_a_namespace_stays_a_string(tmp_path, namespace):
         assert yaml.safe_load(file.read_text())["metadata"]["namespace"] == namespace
 
 
-@pytest.mark.parametrize(
-    ("tag", "sentence"),
-    [
-        ("0.8.0", "may be lost with 0.8.0; log.flush.interval.messages=1 in server.properties"),
-        ("0.9.0", "acks=all is kept"),
-        ("0.80.0", "acks=all is kept"),
-    ],
-)
-def test_a_rollback_promises_only_the_syncs_of_0_8(tag, sentence, tmp_path):
-    words = ["deploy", "kubernetes", "--image", f"localhost/pegel:{tag}", "--output", str(tmp_path)]
-    assert sentence in CliRunner().invoke(command, words).output
+def test_the_manifests_say_what_a_power_failure_costs(tmp_path):
+    words = ["deploy", "kubernetes", "--image", "localhost/pegel", "--output", str(tmp_path)]
+    assert "acks=all is kept" in CliRunner().invoke(command, words).output
 
 
 @pytest.mark.parametrize("image", ["pegel", "pegel:0.9.0"])

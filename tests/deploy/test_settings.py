@@ -152,19 +152,6 @@ def test_a_site_syncs_unless_it_chooses_not_to(output: Path) -> None:
     assert CACHING_KEY not in (output / "h1/etc/server.properties").read_text()
 
 
-@pytest.mark.ci
-def test_a_rollback_promises_only_the_syncs_of_0_8(output: Path) -> None:
-    wheel = output.parent / "pegel-0.8.0-py3-none-any.whl"
-    wheel.write_text("old")
-    _plan(output, "--no-sync")
-    assert "does not start with write.caching" in _refusal(output, "--package", str(wheel))
-    _plan(output, "--sync")
-    assert "may be lost with 0.8.0" in _plan(output, "--package", str(wheel))
-    assert "do not apply" in _refusal(output, "--sync")
-    _add(output / SHARED, f"{FLUSH_KEY}=1\n")
-    assert "acks=all is kept" in _plan(output)
-
-
 NEVER = str(2**63 - 1)
 COMMENT_OF_0_8 = f"""\
 # If all hosts lose power at once: with 1 (--sync), every acknowledged record is kept; with

@@ -39,7 +39,7 @@ RELEASES = {
 # The releases with a mirror and a schema registry.
 RECENT = tuple(COMMITS.values())[list(COMMITS).index("0.2.0") :]
 # The releases whose nodes work together with today's.
-PEERS = tuple(COMMITS.values())[list(COMMITS).index("0.8.0") :]
+PEERS = tuple(COMMITS.values())[list(COMMITS).index("0.9.0") :]
 LATEST = PEERS[-1]
 _ROOT = Path(__file__).resolve().parents[3]
 

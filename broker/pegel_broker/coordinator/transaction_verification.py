@@ -34,8 +34,8 @@ TIMEOUT = 10.0
 # This is the first version of AddPartitionsToTxn that brokers use. From this version on, one
 # request can contain many transactions.
 _BROKERS_FROM = 4
-# The most partitions in one request. Each may add three array elements, and brokers before 0.5.0
-# accept 10,000. All subtasks of a stream processor begin their transactions at the same moment.
+# The most partitions in one request. It needs a bound, because all subtasks of a stream processor
+# begin their transactions at the same moment.
 MAX_PARTITIONS = 3_000
 
 

@@ -59,7 +59,6 @@ from pegel_broker.replication.leader.fetch_session import FetchSessionCache
 from pegel_broker.replication.manager import ReplicaManager, ReplicationOptions
 from pegel_broker.replication.partition.pending_replicas import PendingReplicas
 from pegel_broker.security.authorizer import new_authorizer
-from pegel_controller.control.directory_verdict import DirectoryVerdict
 from pegel_controller.control.heartbeat_gaps import SILENCE_MAX
 from pegel_controller.metadata import MetadataDelta, MetadataImage
 from pegel_controller.metadata.features import SHARE_GROUPS, level_of
@@ -339,9 +338,6 @@ class BrokerPart:
         config, world, logs = self._config, self._context.world, self._storage.logs
         incarnation = uuid.UUID(int=world.random.getrandbits(128), version=4)
         known = self._storage.on_incarnation(incarnation)
-        # A controller before 0.9.0 ignores the verdict. Without a boot id and a clean shutdown, it
-        # treats this start like one after a power cut.
-        is_intact = self._storage.verdict is DirectoryVerdict.INTACT
         host, port = self._advertised[0]
         return m.RegisterBrokerRequest(
             broker_id=config.node_id,
@@ -349,8 +345,6 @@ class BrokerPart:
             host=host,
             port=port,
             rack=config.rack,
-            boot_id=self._storage.boot_id if is_intact else "",
-            clean_shutdown=is_intact and not self._storage.has_crashed,
             cluster_id=self._storage.cluster_id,
             log_dirs=tuple(sorted(logs.directory_ids.values())),
             advertised_http_port=self._http_port,

@@ -98,10 +98,6 @@ class StoragePart:
         await self.logs.close(broker_epoch=broker_epoch)
 
     @property
-    def boot_id(self) -> str:
-        return self._run.boot_id
-
-    @property
     def has_crashed(self) -> bool:
         """Whether the latest run that registered has ended without a clean shutdown."""
         return not self.logs.was_clean or self.logs.last_broker_epoch < 0

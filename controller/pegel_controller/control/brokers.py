@@ -219,7 +219,7 @@ class BrokerControl:
             host=request.host,
             port=request.port,
             rack=request.rack,
-            boot_id=request.boot_id,
+            boot_id="",
             log_dirs=request.log_dirs,
             advertised_http_port=request.advertised_http_port,
             encrypted=request.encrypted,

@@ -76,13 +76,6 @@ def judge_registration(old: BrokerState, request: RegisterBrokerRequest) -> Dire
         is_replaced=not set(old.log_dirs) <= set(request.log_dirs),
         has_missed_a_run=bool(known) and old.incarnation not in known,
     )
-    return max(judge(signs), _reported(old, request), key=list(DirectoryVerdict).index)
-
-
-def _reported(old: BrokerState, request: RegisterBrokerRequest) -> DirectoryVerdict:
-    """Return the broker's own verdict. Releases before 0.9.0 send only two signs."""
-    if request.verdict:
-        names = {verdict.value: verdict for verdict in DirectoryVerdict}
-        return names.get(request.verdict, DirectoryVerdict.MAY_LACK_END)
-    has_rebooted = not request.boot_id or request.boot_id != old.boot_id
-    return judge(Signs(has_crashed=not request.clean_shutdown, has_rebooted=has_rebooted))
+    names = {verdict.value: verdict for verdict in DirectoryVerdict}
+    reported = names.get(request.verdict, DirectoryVerdict.MAY_LACK_END)
+    return max(judge(signs), reported, key=list(DirectoryVerdict).index)

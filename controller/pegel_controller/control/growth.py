@@ -61,7 +61,7 @@ class Growth:
         The brokers in ``unfit`` get no replicas for now, for example because their disk is full.
         """
         self.due_at, image = NEVER, proposed.image
-        # A broker of 0.8.0 does not declare its settings, and those may ask for fewer replicas.
+        # The settings that a broker has not declared yet may ask for fewer replicas.
         if any(declared_by(image, b) is None for b in image.brokers if proposed.eligible(b)):
             return []
         records = _drop_unregistered(proposed, handovers)

@@ -284,9 +284,9 @@ class Recoveries:
             return None
         ranking = self.ranking(proposed, key)
         if first not in ends and not state.is_last_known_empty:
-            # The first replica of the last known ELR is alive but reports no log end, because it
-            # runs an older release or its disk hangs. Prefer that replica anyway, because it was
-            # the last to have all records.
+            # The first replica of the last known ELR is alive but reports no log end, perhaps
+            # because its disk hangs. Prefer that replica anyway, because it was the last to have
+            # all records.
             ranking = (first, *ranking)
         reason = Reason.QUORUM_RECOVERED if is_recovered else Reason.LOG_ENDS_COMPARED
         return self._election(proposed, key, ranking, reason)

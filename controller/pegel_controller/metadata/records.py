@@ -88,7 +88,7 @@ class EntryTimeRecord(Record):
 
 @immutable
 class Capacity(Wire):
-    """How many replicas a broker can hold; -1 if it has no bound, as before 0.8.0.
+    """How many replicas a broker can hold; -1 if it has no bound.
 
     `memory_bytes` is the memory from which the bound follows, or -1 if an operator has set it.
     """
@@ -103,7 +103,7 @@ UNBOUNDED = Capacity()
 @_declare(10)
 @immutable
 class BrokerRegisteredRecord(Record):
-    """A new incarnation of a broker; it starts fenced. `boot_id` identifies its host's boot.
+    """A new incarnation of a broker; it starts fenced. `boot_id` is unused.
 
     `host` and `port` are where other brokers connect. `listeners` has name, host and port of each
     client listener, including that one.

@@ -39,8 +39,8 @@ _DECLARED = frozenset(
 )
 
 # The note of a topic whose minimum nobody has chosen. Its value is the minimum that the controller
-# has given the topic, or ``NO_MINIMUM``. A controller of 0.8.0 leaves the note as it is when an
-# operator sets a minimum; the two values then differ, and the note no longer counts. An internal
+# has given the topic, or ``NO_MINIMUM``. A controller of 0.8.0 left the note as it was when an
+# operator set a minimum; the two values then differ, and the note no longer counts. An internal
 # topic has ``CHOSEN`` once an operator has set its minimum.
 MINIMUM_NOTE = "pegel.default.minimum"
 NO_MINIMUM = "none"
@@ -69,7 +69,7 @@ def to_declare(settings: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
 
 
 def declared_by(image: MetadataImage, broker: int) -> Mapping[str, str] | None:
-    """The settings that the broker has declared; None if it never has, as with 0.8.0."""
+    """The settings that the broker has declared; None if it has not yet."""
     text = image.configs.get((RESOURCE_DECLARED, ""), {}).get(str(broker))
     return None if text is None else dict(json.loads(text))
 

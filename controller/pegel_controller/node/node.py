@@ -490,7 +490,6 @@ class ControllerNode:
             leader,
             active,
             *at,
-            remembers=True,
             log_id=self.log_id(),
             recovery=self._recovery(),
             recovery_time=recovery_time_of(self.image),

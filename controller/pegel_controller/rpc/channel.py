@@ -37,7 +37,7 @@ from pegel_controller.rpc.hello import (
     why_unreached,
 )
 from pegel_controller.rpc.messages import METHODS
-from pegel_controller.rpc.old_peers import check_active_controller
+from pegel_controller.rpc.old_peers import why_too_old
 from pegel_controller.rpc.proof import NodeSecrets
 
 _log = logging.getLogger("pegel.broker")
@@ -321,12 +321,9 @@ class ControllerChannel:
             called_id=target,
         )
         connection, response = await open_rpc(network, self, address, hello, self._secrets)
-        if response.active:
-            try:
-                await check_active_controller(connection, response)
-            except BaseException:
-                connection.drop("its release is too old, or unknown")
-                raise
+        if response.active and (why := why_too_old(response.node_id, response.version)):
+            connection.drop("its release is too old")
+            raise RpcStrangerError(why)
         return connection, response
 
     async def _connect_if_moved(self, target: int, address: tuple[str, int]) -> None:

@@ -97,10 +97,9 @@ class HelloResponse(Wire):
     """``active``: the responding controller leads.
 
     ``leader_id`` is the leader that it knows of, or -1; ``leader_host`` and ``leader_port`` are its
-    address, for callers that were down when it joined. ``remembers``: always true; without it,
-    brokers of 0.8.0 would not repeat a change. ``log_id``: of its metadata log; empty if it does
-    not know it. ``recovery``: identifies the last recovery of the quorum, if there was one,
-    together with ``recovery_time``. ``version``: of its release; empty up to 0.8.0.
+    address, for callers that were down when it joined. ``log_id``: of its metadata log; empty if it
+    does not know it. ``recovery``: identifies the last recovery of the quorum, if there was one,
+    together with ``recovery_time``. ``version``: of its release. ``remembers`` is unused.
 
     With a ``nonce``, this is not the final response but a challenge, with ``proofs`` made with the
     responder's own secrets; the final response follows after ``prove``.

@@ -59,13 +59,13 @@ SlowBroker = tuple[int, str]
 
 @immutable
 class RegisterBrokerRequest(Wire):
-    """`boot_id` identifies the host's boot; `clean_shutdown`: the last run ended cleanly.
+    """A new process of a broker asks to be registered. `boot_id` and `clean_shutdown` are unused.
 
     `features`: the highest levels that the broker supports, by name (KIP-584). `encrypted`: clients
     and other brokers must use TLS on `host` and `port`. `listeners`: name, host and port of each
     client listener. `known_incarnations`: the latest processes that may have registered with this
     log directory, according to the directory; empty if it does not know. `verdict`: the broker's
-    `DirectoryVerdict`, which replaces the boot id and `clean_shutdown` from release 0.9.0 on.
+    `DirectoryVerdict`.
     """
 
     broker_id: int
@@ -121,15 +121,14 @@ class HeartbeatRequest(Wire):
     earlier controller may have received. `clock_ahead_ms` and `unreachable`: see `NodeStatus`.
     `loading`: (topic id, partition) whose standby coordinators have much left to replay, or whose
     replicas await a repair.
-    `slow_brokers`: as measured in the partitions that this broker leads. `is_punctual`: only
-    earlier releases use it. `wall_ms`: its host's clock; -1 from an earlier release.
+    `slow_brokers`: as measured in the partitions that this broker leads. `is_punctual` is unused.
+    `wall_ms`: its host's clock.
     `shortfalls`: of its followers, if it asks to be fenced or to shut down. `may_wait`: its
     shutdown may be put off until each of its partitions has a complete successor.
-    `capacity`: as in the registration; controllers of 0.8.0 read it here.
+    `capacity`: as in the registration.
     `slow_disk_ms`: the longest recent disk operation, or 0 if none has taken a quarter of
     `broker.disk.timeout.ms`.
-    `replication`: the broker's own settings for the replicas and the minimum of topics; None from
-    a broker of 0.8.0.
+    `replication`: the broker's own settings for the replicas and the minimum of topics.
     """
 
     broker_id: int
@@ -163,8 +162,8 @@ class HeartbeatResponse(Wire):
     `hand_over`: (topic id, partition, leader epoch) that another replica should lead. The broker
     stops accepting writes for them and confirms with `resign`. `ends_wanted`: partitions that have
     no leader in that leader epoch; the broker reports their log ends with `report_log_ends`.
-    `wall_ms`: the controller's wall clock; -1 from an earlier release. `has_rival`: another process
-    with this id has found that this broker's advertised address leads to that process.
+    `wall_ms`: the controller's wall clock. `has_rival`: another process with this id has found that
+    this broker's advertised address leads to that process.
     `slow_brokers`: the controller's verdict. `cluster_time`: None if too few are compared.
     `awaits_successors`: the shutdown was put off, because it could lose acknowledged records.
     `should_try_disk`: another broker's disk is slow, so this broker has to find out about its own.
@@ -486,8 +485,7 @@ class UpdateOfflineReplicasResponse(Wire):
 class MetadataFetchRequest(Wire):
     """Committed entries after `from_index` (exclusive); waits up to `max_wait_ms` for one.
 
-    `applied_index`: how far the broker has applied what it fetched. `values_wait_ms` is ignored:
-    older brokers allow a delay with it, which controllers need not use.
+    `applied_index`: how far the broker has applied what it fetched. `values_wait_ms` is unused.
     """
 
     broker_id: int

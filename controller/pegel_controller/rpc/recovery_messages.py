@@ -18,11 +18,10 @@ class LogEnd(Wire):
     `last_epoch`: the leader epoch of its last record, -1 if it has none. `end_offset`: everything
     before this offset is in the log files. `latest_epoch`: the highest leader epoch that the log
     knows, even without a record. `last_epoch_start`: the first offset of `last_epoch`.
-    `high_watermark`: as far as the replica knows. Earlier releases send none of these three.
+    `high_watermark`: as far as the replica knows.
 
     `has_lost_nothing`: the log has synced all that it has confirmed since it was in the ISR.
-    `recent_epochs`: its last leader epochs, each with its first offset. Releases before 0.8.0 send
-    neither. Releases before 0.9.0 send no `start_offset`.
+    `recent_epochs`: its last leader epochs, each with its first offset.
     """
 
     topic_id: UUID

@@ -132,11 +132,7 @@ def _stop(directory: Path) -> None:
         fcntl.flock(request, fcntl.LOCK_SH)
         if _wait_until(has_stopped, min(_NOTICE, STOP_TIMEOUT)):
             return
-        echo(
-            "pegel: waiting for `pegel up` to stop; if release 0.8.0 started it, press Ctrl-C in "
-            "its terminal",
-            err=True,
-        )
+        echo("pegel: waiting for `pegel up` to stop", err=True)
         if not _wait_until(has_stopped, STOP_TIMEOUT - _NOTICE):
             fail(
                 f"`pegel up` has not stopped within {span(STOP_TIMEOUT)}: see its terminal; if it "

@@ -18,7 +18,7 @@ from dev.campaigns.rehearsal.hosts import Hosts, make_base, why_not
 from dev.campaigns.rehearsal.steps import FIRST, Operator
 from dev.campaigns.runner import ROOT
 from dev.support.load import BATCHES, ThreadedLoad
-from pegel_bench.chaos.releases import COMMITS, missing
+from pegel_bench.chaos.releases import LATEST, missing
 
 STORIES = {**steps.STORIES, "chores": CHORES}
 HOSTS = range(1, NEW_ARBITER + 1)
@@ -63,8 +63,7 @@ def main() -> None:
     parser.add_argument("--story", choices=STORIES, help="only this one")
     parser.add_argument("--base", type=Path, default=ROOT / ".tools" / "debian")
     options = parser.parse_args()
-    commit = COMMITS["0.8.0"]
-    if reason := why_not() or missing(commit):
+    if reason := why_not() or missing(LATEST):
         print(f"skipped: it {reason}")
         return
     signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -72,7 +71,7 @@ def main() -> None:
     make_base(options.base)
     with tempfile.TemporaryDirectory(prefix="pegel-rehearsal-") as name:
         scratch = Path(name)
-        old = build(f"git+{ROOT.as_uri()}@{commit}", scratch / "old", scratch / "wheels")
+        old = build(f"git+{ROOT.as_uri()}@{LATEST}", scratch / "old", scratch / "wheels")
         new = build(str(ROOT), scratch / "new", scratch / "wheels")
         for story in [options.story] if options.story else STORIES:
             print(f"{story}:", flush=True)

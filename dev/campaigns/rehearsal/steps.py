@@ -13,6 +13,7 @@ import pegel
 from dev.campaigns.rehearsal.hosts import Hosts, until
 from dev.support.earlier_release import deploy_of
 from pegel_bench.chaos.lan import host_name
+from pegel_bench.chaos.releases import COMMITS
 from pegel_tools.health.judging.checks.replication_advice import ONE_REPLICA
 
 FIRST, ADDED = (1, 2, 3), 4
@@ -133,7 +134,7 @@ def install_a_new_cluster(operator: Operator) -> None:
 
 def install_the_last_release(operator: Operator) -> None:
     options = f"--output={operator.folder}", f"--package={operator.old}"
-    deploy_of("0.8.0", operator.scratch, "plan", *map(host_name, FIRST), *options)
+    deploy_of(list(COMMITS)[-1], operator.scratch, "plan", *map(host_name, FIRST), *options)
     for host in FIRST:
         operator.add(f"{host_name(host)}/etc/server.properties", "log.retention.hours=-1")
     operator.install(*FIRST)

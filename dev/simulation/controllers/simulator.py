@@ -175,7 +175,7 @@ class Simulation(Stage):
         )
         channel.start()
         request = m.RegisterBrokerRequest(
-            broker.node_id, UUID(int=broker.node_id), name, 9092, boot_id="boot"
+            broker.node_id, UUID(int=broker.node_id), name, 9092, verdict="intact"
         )
         response = await channel.call("register_broker", request, 60)
         assert isinstance(response, m.RegisterBrokerResponse)

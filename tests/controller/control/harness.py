@@ -9,6 +9,7 @@ from uuid import UUID
 
 from pegel_controller.control.controller import Controller
 from pegel_controller.control.deferred_changes import DeferredChanges
+from pegel_controller.control.directory_verdict import Signs, judge
 from pegel_controller.control.options import ControllerOptions, ControllerResult
 from pegel_controller.metadata.delta import MetadataDelta
 from pegel_controller.metadata.image import (
@@ -54,6 +55,7 @@ class Harness:
         # The features that each broker supports; releases without features report none.
         self.features: dict[int, tuple[tuple[str, int], ...]] = {}
         self.capacities: dict[int, Capacity] = {}
+        self._boots: dict[int, str] = {}  # of each broker's last registered process
         self.incarnation = 0
         self.message = ""
         self._lost = False
@@ -96,23 +98,23 @@ class Harness:
         self.capacities[broker] = capacity
         self.incarnation += 1
         self.features[broker] = features
+        signs = Signs(has_crashed=not clean, has_rebooted=boot != self._boots.get(broker))
         request = m.RegisterBrokerRequest(
             broker,
             UUID(int=self.incarnation),
             "h",
             9000 + broker,
             rack,
-            boot,
-            clean,
             log_dirs=(UUID(int=disk),),
             features=features,
             known_incarnations=tuple(UUID(int=i) for i in known),
             capacity=capacity,
+            verdict=judge(signs).value,
         )
         response = self.commit(self.controller.register_broker(self.now, request)).response
         assert isinstance(response, m.RegisterBrokerResponse)
         if not response.error:
-            self.epochs[broker] = response.broker_epoch
+            self.epochs[broker], self._boots[broker] = response.broker_epoch, boot
         return response
 
     def heartbeat(self, broker: int, **more: Any) -> m.HeartbeatResponse:

@@ -108,7 +108,7 @@ def test_the_settings_of_brokers_count_if_the_controller_has_none():
     assert (shape(h), shape(h, OFFSETS)) == ((2, 1), (1, 1))
 
 
-def test_nothing_grows_while_a_broker_of_0_8_0_runs(h):
+def test_nothing_grows_until_each_broker_has_declared_its_settings(h):
     h.create(OFFSETS, 1, 1)
     h.start(2)
     join(h, 3)

@@ -336,7 +336,6 @@ def test_the_wait_starts_again_if_the_first_replica_went_away() -> None:
 
 
 def test_a_first_replica_that_does_not_report_leads_after_the_wait() -> None:
-    """Brokers of an older release do not understand the request."""
     h = without_power()
     first, second, third = order(h)
     h.heartbeat(first)

@@ -30,7 +30,7 @@ def slow(verdicts, now, blamed, found=None):
         pytest.param((7, 80), (5, 20), False, id="a busy machine"),
         pytest.param((18, 2), (80, 10), True, id="it stutters under load"),
         pytest.param((10, 85), (15, 1), True, id="a noisy neighbour"),
-        pytest.param((0, 0), (0, 0), True, id="an earlier release"),
+        pytest.param((0, 0), (0, 0), True, id="no load is known"),
     ],
 )
 def test_a_blamed_broker_is_slow_unless_load_explains_its_delays(own, others, is_slow):

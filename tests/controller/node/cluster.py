@@ -48,7 +48,7 @@ class FakeBroker:
             uuid.UUID(int=self.world.random.getrandbits(128)),
             host,
             port,
-            boot_id="boot",
+            verdict="intact",
             features=features,
         )
         self.features = features

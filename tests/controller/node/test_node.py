@@ -219,14 +219,14 @@ async def test_the_active_controller_knows_the_version_of_each_node(tmp_path: Pa
         await until(lambda: known() == same, "each has said hello")
 
 
-@pytest.mark.parametrize("version", ["", "0.7.0", "0.7.0.dev0+g04387064", "\x1b[2J"])
-async def test_a_node_older_than_0_8_0_is_told_how_to_upgrade(tmp_path: Path, version: str) -> None:
+@pytest.mark.parametrize("version", ["", "0.8.0", "0.8.0.dev0+g4966fd1e", "\x1b[2J"])
+async def test_a_node_older_than_0_9_0_is_told_how_to_upgrade(tmp_path: Path, version: str) -> None:
     async with running_cluster(tmp_path) as cluster:
         active = await cluster.active()
-        with pytest.raises(RpcRefusedError, match=r"upgrade all nodes to 0\.8\.0 first") as refused:
+        with pytest.raises(RpcRefusedError, match=r"upgrade all nodes to 0\.9\.0 first") as refused:
             active.greet(HelloRequest(7, ROLE_BROKER, version=version))
         assert refused.value.message.isprintable()
-        for accepted in "0.8.0", "0.9.0.dev0+g1a2b3c4d", "0.10.0", "1.0.0":
+        for accepted in "0.9.0", "0.10.0.dev0", "0.10.0", "1.0.0":
             assert active.greet(HelloRequest(7, ROLE_BROKER, version=accepted)).active
 
 

@@ -43,7 +43,7 @@ class Service:
         self.raft: list[bytes] = []
 
     def greet(self, hello: HelloRequest) -> HelloResponse:
-        return HelloResponse(self.node_id, "cluster", remembers=True)
+        return HelloResponse(self.node_id, "cluster", active=True)
 
     def on_raft_message(self, peer_id: int, payload: bytes, log_id: str) -> None:
         self.raft.append(payload)
@@ -86,7 +86,7 @@ async def test_which_secrets_are_accepted(
     try:
         if fails is None:
             _, told = await open_rpc(world.network, Owner(), address, hello, client)
-            assert told.remembers
+            assert told.active
             assert listening.connected_brokers() == {1}
             return
         with pytest.raises((RpcStrangerError, RpcRefusedError), match=fails):
@@ -119,7 +119,7 @@ async def test_nothing_is_served_before_authentication() -> None:
         asked = await ask(HELLO, hello.to_wire())
     question = replace(question, server_nonce=asked.nonce)
     right = ProveRequest(question.proof(OLD, CALLER)).to_wire()
-    assert (await ask(PROVE, right)).remembers
+    assert (await ask(PROVE, right)).active
     with pytest.raises(RpcRefusedError, match="not requested"):
         await ask(PROVE, right)
     connection.push("raft", [b"vote"])

@@ -49,8 +49,8 @@ def test_an_upgrade_from_a_recent_release_and_back(commit: str, tmp_path: Path) 
         asyncio.run(main(nodes, sources_of(commit, tmp_path / "old")))
 
 
-def test_the_defaults_for_replicas_outlast_a_rollback(tmp_path: Path) -> None:
-    """Topics of 0.8.0 keep their replicas and their minimum, and 0.8.0 keeps those of new ones."""
+def test_the_topics_of_0_8_0_keep_their_replicas_and_their_minimum(tmp_path: Path) -> None:
+    """Only internal topics and new ones get today's defaults."""
 
     async def shapes(client: pegel.AsyncClient) -> dict[str, tuple[int, str]]:
         topics = await client.admin.list_topics(internal=True)
@@ -63,25 +63,28 @@ def test_the_defaults_for_replicas_outlast_a_rollback(tmp_path: Path) -> None:
         while await shapes(client) != expected:
             await asyncio.sleep(0.2)
 
-    async def main(nodes: Nodes, old: Path) -> None:
-        async with asyncio.timeout(2 * PATIENCE), pegel.AsyncClient(nodes.bootstrap) as client:
-            await client.admin.create_topic("t", partitions=3, replication=3)
-            await client.admin.create_topic("single")
-            await client.admin.create_topic("__consumer_offsets", partitions=2, replication=1)
-            expected = {"t": (3, "1"), "single": (1, "1"), "__consumer_offsets": (3, "2")}
-            async with Load(client, "t", 3) as load:
-                await roll(nodes, ROOT, load)
-                await until_shapes(client, expected)
-                await client.admin.create_topic("new")
-                await roll(nodes, old, load)
-            await client.admin.alter_config("topic", "new", {"retention.ms": 3_600_000})
-            await until_shapes(client, expected | {"new": (3, "2")})
-            assert await load.findings(client) == []
+    async def create(client: pegel.AsyncClient) -> None:
+        await client.admin.create_topic("t", partitions=3, replication=3)
+        await client.admin.create_topic("single")
+        await client.admin.create_topic("__consumer_offsets", partitions=2, replication=1)
+
+    async def check(client: pegel.AsyncClient) -> None:
+        expected = {"t": (3, "1"), "single": (1, "1"), "__consumer_offsets": (3, "2")}
+        await until_shapes(client, expected)
+        await client.admin.create_topic("new")
+        await until_shapes(client, expected | {"new": (3, "2")})
+
+    async def use(bootstrap: str, work) -> None:
+        async with asyncio.timeout(2 * PATIENCE), pegel.AsyncClient(bootstrap) as client:
+            await work(client)
 
     old = sources_of(COMMITS["0.8.0"], tmp_path / "old")
-    with Ports() as ports, closing(Nodes(tmp_path, ports)) as nodes:
-        nodes.start_all(old)
-        asyncio.run(main(nodes, old))
+    with Ports() as ports:
+        nodes = Nodes(tmp_path, ports)
+        for sources, work in (old, create), (ROOT, check):
+            with closing(nodes):
+                nodes.start_all(sources)
+                asyncio.run(use(nodes.bootstrap, work))
 
 
 @pytest.mark.nightly
@@ -125,9 +128,9 @@ def test_an_open_transaction_outlasts_an_upgrade(tmp_path: Path) -> None:
     [((1, 2, 3), {2, 3}), ((4, 5, 6), {1}), ((4, 5, 6), {2, 3, 4, 5, 6})],
     ids=["a new controller", "an old broker", "a new broker"],
 )
-def test_a_release_before_0_8_0_is_refused(controllers, old_nodes, tmp_path: Path) -> None:
+def test_a_release_before_0_9_0_is_refused(controllers, old_nodes, tmp_path: Path) -> None:
     """Node 1 does not join the others, and its log says how to upgrade."""
-    old, log = sources_of(COMMITS["0.7.0"], tmp_path / "old"), tmp_path / "1.log"
+    old, log = sources_of(COMMITS["0.8.0"], tmp_path / "old"), tmp_path / "1.log"
 
     async def brokers(bootstrap: str) -> set[int]:
         async with pegel.AsyncClient(bootstrap) as client:
@@ -143,6 +146,6 @@ def test_a_release_before_0_8_0_is_refused(controllers, old_nodes, tmp_path: Pat
             nodes.ready(n)
         nodes.stop(1)
         nodes.start(1, old if 1 in old_nodes else ROOT)
-        advice = "runs Pegel 0.7.0, but only 0.8.0 and later work together with this release"
+        advice = "but only 0.9.0 and later work together with this release"
         wait_until(lambda: advice in log.read_text(), "node 1 has logged the refusal")
         assert asyncio.run(brokers(nodes.bootstrap)) == {2, 3}

@@ -1,4 +1,4 @@
-"""A cluster of 0.8.0 with logins is upgraded by the manual's steps, under load and scrapes."""
+"""A cluster of 0.9.0 with logins gets a node secret as it is upgraded, under load and scrapes."""
 
 import asyncio
 from contextlib import closing
@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.process, pytest.mark.long]
 PASSWORD = "zwölf €"
 
 
-def test_an_upgrade_closes_the_other_ports_and_no_client_notices(tmp_path):
+def test_an_upgrade_adds_a_node_secret_and_no_client_notices(tmp_path):
     files = {"users": f"admin:{PASSWORD}", "tokens": "prometheus:t0ken", "secret": "s" * 32}
     for name, text in files.items():
         (tmp_path / name).write_text(text, "utf-8")
@@ -27,9 +27,10 @@ def test_an_upgrade_closes_the_other_ports_and_no_client_notices(tmp_path):
         f"sasl.bootstrap.users.file={tmp_path}/users",
         f"authorizer.class.name={STANDARD_AUTHORIZER}",
         "super.users=User:admin",
+        f"http.tokens.file={tmp_path}/tokens",
     ]
-    after = [*before, f"http.tokens.file={tmp_path}/tokens", f"node.secret.file={tmp_path}/secret"]
-    old = sources_of(COMMITS["0.8.0"], tmp_path / "old")
+    after = [*before, f"node.secret.file={tmp_path}/secret"]
+    old = sources_of(COMMITS["0.9.0"], tmp_path / "old")
 
     def start(n, sources, settings):
         nodes.start(n, sources, f"--http={pages[n]}", *(f"--set={each}" for each in settings))

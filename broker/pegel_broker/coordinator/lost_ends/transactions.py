@@ -218,7 +218,7 @@ class OrphanCheck:
             )
             receipts.update({bytes(r.key): Receipt.decode(r.receipt) for r in described.receipts})
             unknown -= {one.producer_id for one in listed.transaction_states}
-            if listed.names_left_out:  # An error, or an older broker's list, proves nothing.
+            if listed.names_left_out:  # An error proves nothing.
                 away = {p for p in away if leaders[p] != node or p in listed.left_out}
         return _Told(states, receipts, set() if away else unknown)
 

@@ -20,8 +20,7 @@ class LogPosition(Struct):
 
 class DescribeLevelsRequest(Message):
     with_writable: bool = boolean("0+", tag=0)
-    # If there are any, the response has only the sizes of these positions. Releases before 0.9.0
-    # ignore them.
+    # If there are any, the response has only the sizes of these positions.
     positions: list[LogPosition] = array(LogPosition, "0+", tag=1)
 
 
@@ -43,8 +42,7 @@ class DescribeLevelsResponse(Message):
     followers: list[int] = array("int32", "0+")
     # -1 for one that has not told yet.
     follower_ends: list[int] = array("int64", "0+")
-    # If asked for: 1 for each partition whose leader accepts writes now. Releases before 0.3.0 send
-    # nothing.
+    # If asked for: 1 for each partition whose leader accepts writes now.
     writable: list[int] = array("int8", "0+", tag=0)
     # For each of the request's positions: the size of its log, and of the batches from its offset
     # on. Both are -1 if this broker cannot tell.

@@ -56,7 +56,7 @@ class StateTransactionRequest(Message):
     comes when no broker accepts an older one any more.
 
     ``min_revision``: for a restore. A change gets at least this revision, and later ones continue
-    from there. It needs Alter on the cluster; releases up to 0.8.0 ignore it.
+    from there. It needs Alter on the cluster.
 
     ``count_hidden``: for a backup, in a request that only reads. It needs Describe on the cluster.
     """
