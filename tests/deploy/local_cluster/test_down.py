@@ -42,7 +42,7 @@ def test_the_process_whose_id_is_in_the_file_is_left_alone(tmp_path, monkeypatch
         with closing(RealDisk().lock(str(tmp_path / FILE))):
             (tmp_path / FILE).write_text(f"{other.pid}\n")  # as from another container
             unheard = run(tmp_path)
-            assert (unheard.exit_code, "press Ctrl-C" in unheard.output) == (1, True)
+            assert (unheard.exit_code, "has not stopped" in unheard.output) == (1, True)
         stale = run(tmp_path)
         assert (stale.exit_code, stale.output.startswith("no `pegel up`")) == (0, True)
     assert other.returncode == 0

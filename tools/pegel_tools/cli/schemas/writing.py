@@ -13,6 +13,7 @@ from pegel.text.untrusted_text import decode_text
 from pegel_tools.cli.schemas.copies import CopiedLines
 from pegel_tools.cli.schemas.option import chosen_registry
 from pegel_tools.cli.shared.options import fail
+from pegel_tools.cli.shared.output import echo
 
 if TYPE_CHECKING:
     from pegel.producer.lines import Split
@@ -65,7 +66,7 @@ def schema_adapter(
         if not json_lines:
             return split
         copied = [field for field, (schema, _) in chosen.items() if schema is None]
-        return CopiedLines(split, copied, lambda note: click.echo(note, err=True))
+        return CopiedLines(split, copied, lambda note: echo(note, err=True))
 
     if all(schema is None for schema, _ in chosen.values()):
         source = click.get_current_context().get_parameter_source("schema_registry")
