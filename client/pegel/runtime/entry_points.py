@@ -9,7 +9,7 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
-from pegel.runtime.version import own_distribution
+from pegel.runtime.version import NUMBER
 
 if TYPE_CHECKING:
     from importlib.metadata import Distribution, EntryPoint
@@ -25,21 +25,29 @@ class InstallationError(ImportError):
 def declared() -> dict[str, dict[str, EntryPoint]]:
     """Return the entry points by group and name. Raises InstallationError."""
     groups: dict[str, dict[str, EntryPoint]] = {}
-    for point in (own_distribution() or _of_other_release()).entry_points:
+    for point in _own_distribution().entry_points:
         groups.setdefault(point.group, {})[point.name] = point
     return groups
 
 
-def _of_other_release() -> Distribution:
-    """Return the metadata that an editable checkout keeps from the day of its installation.
+def _own_distribution() -> Distribution:
+    """Return the installed metadata, preferably that of this release.
 
-    Metadata from before the add-ons had entry points is refused. With it, nodes would run without
-    queues and locks, and commands would skip the add-ons' checks and options, without an error.
+    That of another release may come first: ``pip install --target --upgrade`` leaves it behind. And
+    an editable checkout has only the metadata from the day of its installation.
+
+    Another release's metadata without the group of add-ons is refused. With it, nodes would run
+    without queues and locks, and commands would skip the add-ons' checks, without an error.
     """
+    # This import takes a tenth of a command's time, and many commands do not need it.
     from importlib.metadata import distributions
 
     for found in distributions(name="pegel"):
-        if "pegel.node" in found.entry_points.groups:
+        # ``found.version`` would import a parser of e-mails, and fail for an empty folder.
+        if f"Version: {NUMBER}" in (found.read_text("METADATA") or "").splitlines():
+            return found
+    for found in distributions(name="pegel"):
+        if "pegel.addons" in found.entry_points.groups:
             return found
     raise InstallationError(f"Pegel's package metadata is missing or out of date: {REINSTALL}")
 
@@ -60,8 +68,3 @@ def load(group: str, name: str) -> Any:
         if not f"{point.module}.".startswith(f"{error.name}."):
             raise  # the module exists, but one of its imports has failed
         raise InstallationError(f"the module {point.module} is missing: {REINSTALL}") from None
-
-
-def load_all(group: str) -> list[Any]:
-    """Import and return all that a group names. Raises InstallationError."""
-    return [load(group, name) for name in names(group)]

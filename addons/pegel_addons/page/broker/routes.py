@@ -12,7 +12,7 @@ from pegel.errors import PegelError
 from pegel.metrics.access import Access
 from pegel.metrics.listener import ListenerCounters
 from pegel.runtime import Clock
-from pegel.runtime.version import current_version
+from pegel.runtime.version import NUMBER
 from pegel.schemas.reader import Schemas
 from pegel.schemas.registry import Registry
 from pegel.security.credentials import Credentials
@@ -21,12 +21,12 @@ from pegel_addons.page.broker.viewers import ViewersClients
 from pegel_addons.page.site.answers import answers
 from pegel_addons.page.site.live import Live
 from pegel_addons.page.site.site import PageSite
-from pegel_addons.registry.node_settings import REGISTRY_URL, REGISTRY_USER
 from pegel_broker.config.node_config import NodeConfig
 from pegel_broker.extension.addon import SiteContext
 from pegel_broker.monitoring.http.access import access_of, may_show_groups
 from pegel_broker.monitoring.metrics.components import NodeComponents
 from pegel_broker.security.sasl.sasl import BrokerCredentials
+from pegel_controller.config.broker_keys import REGISTRY_URL, REGISTRY_USER
 from pegel_controller.metadata import MetadataImage
 
 
@@ -70,7 +70,7 @@ def new_page(node: SiteContext) -> PageSite:
         shows_groups=may_show_groups(config),
         is_outdated=lambda: components().is_out_of_touch,
     )
-    about = {"node": config.node_id, "version": current_version()}
+    about = {"node": config.node_id, "version": NUMBER}
     return PageSite(live, clients, look_up, about, answers(schemas_of(config, world.clock)))
 
 

@@ -11,12 +11,12 @@ from bisect import bisect_left
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
 import click
 
 from pegel.runtime.scheduling.timeouts import time_limit
-from pegel.text.plurals import counted
+from pegel.text.plurals import counted, some
 from pegel_tools.cli.records.consume_limits import Limits
 from pegel_tools.cli.records.csv_output import csv_heading
 from pegel_tools.cli.records.garbage import collect_less_often
@@ -24,6 +24,7 @@ from pegel_tools.cli.records.last_records import find_last_records
 from pegel_tools.cli.records.piped_records import LOOK_EVERY, PipedRecords, hides_its_reader
 from pegel_tools.cli.records.printing import DecodedColumns, Style, Wanted, format_batch, select
 from pegel_tools.cli.records.record_format import RecordFormat
+from pegel_tools.cli.schemas.option import schema_registry_option, schemas_at
 from pegel_tools.cli.shared.near_names import note_near_name
 from pegel_tools.cli.shared.options import (
     arguments_checked,
@@ -51,6 +52,7 @@ if TYPE_CHECKING:
     from pegel.client import AsyncClient
     from pegel.consumer.consumer import Consumer
     from pegel.types import ConsumerBatch, TopicPartition
+    from pegel_tools.cli.schemas.decoder import Decoder
 
 _END_POLL = 0.1
 # Seconds for leaving the group after a signal and the last commit; a container gets ten in all.
@@ -63,8 +65,6 @@ _END_FETCH_WAIT = 0.02
 _SILENCE = 3.0
 # A pattern is compared with the cluster's topics at least this often, in seconds.
 _LOOK_AGAIN_MAX = 2.0
-# Partitions listed in one line; the rest are only counted.
-_NAMED_MAX = 5
 _OFFSET_WORDS = {
     **dict.fromkeys(("beginning", "start", "oldest", "earliest"), "beginning"),
     **dict.fromkeys(("end", "newest", "latest"), "end"),
@@ -72,11 +72,6 @@ _OFFSET_WORDS = {
 
 
 _OnRecords = Callable[["ConsumerBatch", DecodedColumns | None], None]
-
-
-class Decoder(Protocol):
-    async def __call__(self, batch: ConsumerBatch, count: int) -> Sequence[Sequence[str | None]]:
-        """The ``DecodedColumns`` of the first ``count`` records."""
 
 
 def _parse_offset(text: str) -> int | str:
@@ -194,6 +189,7 @@ def _topics(context: click.Context, argument: click.Parameter, given: tuple[str,
     r"%K length of value and key (-1: null), %R length of value as four bytes, \n line end, "
     r"\t tab.",
 )
+@schema_registry_option
 @explains_patterns
 def consume(
     topics: tuple[str, ...],
@@ -218,7 +214,7 @@ def consume(
     idle_timeout: float | None,
     rack: str,
     layout: RecordFormat | None,
-    decoder: Decoder | None = None,  # from the option of an add-on
+    schema_registry: str | None,
 ) -> None:
     """Print the records of TOPICS as lines, until Ctrl-C or SIGTERM.
 
@@ -239,6 +235,7 @@ def consume(
     pegel consume photos -p 0 --offset 7 -n 1 -f %s > cat.jpg
     pegel consume '^orders-(eu|us)' --json
     """
+    decoder = _decoder_for(schema_registry)
     refuse_lists(topics)
     if sys.stdout is None:
         fail("standard output is closed; to discard the records, send them to /dev/null")
@@ -327,6 +324,14 @@ def consume(
         if not from_beginning and offset is None and since is None:
             echo("pegel: reading started at the end; --from-beginning prints all records", err=True)
         fail(f"only {printer.count} of {counted(max_records, 'record')} came")
+
+
+def _decoder_for(schema_registry: str | None) -> Decoder | None:
+    if (schemas := schemas_at(schema_registry)) is None:
+        return None
+    from pegel_tools.cli.schemas.decoder import Decoder
+
+    return Decoder(schemas)
 
 
 def _check_group(skipping: Mapping[str, object]) -> None:
@@ -418,7 +423,7 @@ def _check_range(
     from pegel.errors import OffsetOutOfRangeError
 
     short = {tp: end for tp, end in ends.items() if end < offset}
-    told = _named([f"{tp} ends at {end}" for tp, end in short.items()])
+    told = some([f"{tp} ends at {end}" for tp, end in short.items()])
     if short and len(short) == len(ends):
         raise OffsetOutOfRangeError(f"offset {offset} is beyond the end: {told}")
     if short:
@@ -427,12 +432,6 @@ def _check_range(
         if offset < start:
             text = f"pegel: {tp} begins at {start}, older records are deleted; reading from there"
             echo(text, err=True)
-
-
-def _named(things: Sequence[str]) -> str:
-    """The first few, and how many more there are."""
-    more = len(things) - _NAMED_MAX
-    return ", ".join(things[:_NAMED_MAX]) + (f" and {more} more" if more > 0 else "")
 
 
 class _Silence:
@@ -510,7 +509,7 @@ class _Silence:
         with suppress(PegelError):  # the consumer itself reports an unavailable cluster
             lost = await self._without_leader(consumer.assignment)
             if lost and lost != self._reported:
-                named = _named([str(tp) for tp in lost])
+                named = some([str(tp) for tp in lost])
                 echo(
                     f"pegel: no leader: {named}; their records can be read once a broker that has "
                     f"them is back (pegel explain {lost[0].topic} {lost[0].partition})",
