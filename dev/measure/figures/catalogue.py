@@ -8,7 +8,7 @@ from functools import partial
 
 ACKS = ("0", "1", "all")
 BATCH_BYTES = {"16 KB": 16_384, "1 MB": 1_000_000}
-BACKLOG_BYTES = 500_000_000
+BACKLOG_BYTES = 200_000_000
 ROUND_TRIP_MS = 20  # of the distant move, and between distant brokers
 # Who is compared: the names in the bench, and in the tables. Ours comes first.
 BROKERS = {"pegel": "Pegel with `write.caching`", "kafka": "Apache Kafka"}

@@ -59,7 +59,7 @@ _TOOL_RECORDS = 700_000
 _CLIENT_RECORDS = 100_000  # likewise
 # With smaller records, the new group's client would limit the time to catch up.
 _BACKLOG_RECORD_BYTES = 1000
-_BACKLOG_RATE = 1000.0  # live records per second
+_BACKLOG_RATE = 500.0  # live records per second
 _FAULT_RATE = 100.0  # writes per second beside a fault
 _FAILOVER_SECONDS = 20.0  # Kafka needs that long, and the picture shows both for the same time
 
