@@ -182,13 +182,14 @@ async def test_a_program_that_reads_in_other_tasks_gets_its_failure(site):
     assert await site.offsets() == {}
 
 
+@pytest.mark.parametrize("offsets", [None, {("orders", 0): 1}])
 @simulated
-async def test_a_commit_of_the_position_waits_for_the_sends_of_the_reader(site):
+async def test_a_commit_waits_for_the_sends_of_the_reader(site, offsets):
     async with await _prepare(site) as producer, site.member(commit="manual") as consumer:
         await consumer.next_batch()
         await producer.send_soon("receipts", TOO_LARGE)
         with pytest.raises(pegel.RecordTooLargeError):
-            await consumer.commit()
+            await consumer.commit(offsets)
     assert await site.offsets() == {}
 
 

@@ -223,7 +223,11 @@ class Results:
 
     @property
     def _is_passed_on(self) -> bool:
-        """Whether one thread or task reads for another, and nothing shows for which."""
+        """Whether the program passes the records on to threads or tasks other than the reader.
+
+        That is assumed if the reader has ended or has changed, as in a program that reads with
+        ``asyncio.to_thread``. Any sender may then have worked on the records.
+        """
         reader = self._reader
         has_ended = reader is not None and reader.has_ended and not reader.is_job
         return has_ended or self._has_several_readers
@@ -234,7 +238,11 @@ class Results:
         self._failures.append(FailedSend(owner, loss))
 
     def _merge(self) -> None:
-        """Keep one failure for each open loss, and the most serious one of the settled losses."""
+        """Bound the list of failures.
+
+        One failure stays for each loss that a flush may still raise. Of all other failures, only
+        the most serious one stays, which is enough to fail the job or to hold the commits back.
+        """
         kept: dict[Loss | None, FailedSend] = {}
         for failed in sorted(self._failures, key=self._seriousness):
             kept[None if failed.loss.is_settled else failed.loss] = failed
@@ -292,7 +300,10 @@ class Outbox:
 
     @property
     def is_idle(self) -> bool:
-        return not self._outputs or all(output.is_idle for output in self._outputs)
+        for output in self._outputs:  # noqa: SIM110  # a generator would slow each commit down
+            if not output.is_idle:
+                return False
+        return True
 
     @property
     def delivered(self) -> int:

@@ -300,7 +300,8 @@ class Consumer(Generic[K, V]):
         Without ``offsets``, everything returned so far counts as processed, including the current
         batch or record; if the loop then ends, a new loop does not get that batch or record again.
         In a rebalance callback, a batch or record that the reader has not finished is left out.
-        The commit first waits for earlier sends, and raises a failure that no sender has got.
+
+        Every commit first waits for earlier sends, and raises a failure that no sender has got.
 
         Offsets of partitions that the group has revoked are left out with a warning, because their
         new owner may have committed higher ones. If such a partition has come back, that applies to
@@ -329,7 +330,7 @@ class Consumer(Generic[K, V]):
             chosen = next_offsets(offsets)
         wait = self._lifecycle.timeout(timeout)
         if chosen:
-            if offsets is None and not self._cluster.outbox.is_idle:
+            if not self._cluster.outbox.is_idle:
                 wait = await _deliver(running.results, wait)
             if running.results.have_failed():
                 caller = owner_behind(Consumer.commit.__code__)

@@ -241,7 +241,8 @@ class Consumer(Generic[K, V]):
         Without ``offsets``, everything returned so far counts as processed, including the current
         batch or record; if the loop then ends, a new loop does not get that batch or record again.
         In a rebalance callback, a batch or record that the reader has not finished is left out.
-        The commit first waits for earlier sends, and raises a failure that no sender has got.
+
+        Every commit first waits for earlier sends, and raises a failure that no sender has got.
 
         Offsets of partitions that the group has revoked are left out with a warning, because their
         new owner may have committed higher ones. If such a partition has come back, that applies to
