@@ -1,6 +1,8 @@
 """What loading keeps, removes or refuses in a folder whose files the test has written."""
 
 import struct
+from contextlib import suppress
+from itertools import count
 
 import pytest
 
@@ -52,11 +54,16 @@ def segments_on(disk: MemoryDisk) -> dict[int, bytes]:
     return {base: disk.read_file(path(base)) for base in bases}
 
 
-def load(disk: MemoryDisk, *, clean: bool = False, **options) -> LoadedLog:
+def load_only(disk: MemoryDisk, *, clean: bool = False, **options) -> LoadedLog:
     load_options = LoadOptions(clean, now_ms=NOW, **options)
     nothing = JournaledBatches(FOLDER, b"", (), was_kept=False, report=pytest.fail)
     phases = load_log(disk, FOLDER, load_options, LoadProgress(), nothing)
     [loaded] = run_all(disk, [phases])
+    return loaded
+
+
+def load(disk: MemoryDisk, **options) -> LoadedLog:
+    loaded = load_only(disk, **options)
     found = {
         one.base_offset: (one.size, one.written, one.created_ms) for one in loaded.contents.segments
     }
@@ -113,6 +120,24 @@ def test_a_log_that_ends_before_its_start_begins_anew(excuse):
     disk = disk_with(WHOLE)
     assert load(disk, log_start_offset=7, **excuse).contents.log_end_offset == 7
     assert disk.list_directory(FOLDER) == [segment_name(7), marker_name(7)]
+
+
+def test_an_interruption_while_a_log_begins_anew_does_not_look_like_damage():
+    options = {"log_start_offset": 7, "recovery_point": 6, "page_cache_lost": True}
+    for interrupted_call in count():
+        disk, calls = disk_with(WHOLE), count()
+
+        def interrupt(_call, _path, calls=calls, at=interrupted_call):
+            if next(calls) >= at:
+                raise KeyboardInterrupt
+
+        disk.fault = interrupt
+        with suppress(KeyboardInterrupt):
+            load_only(disk, **options)
+            break
+        disk.fault = None
+        assert load_only(disk, **options).contents.log_end_offset == 7
+        assert segments_on(disk) in ({7: b""}, {})
 
 
 @pytest.mark.parametrize(("mark", "known_from"), [(b"", None), (b"3", 3)])

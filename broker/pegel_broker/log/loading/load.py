@@ -191,7 +191,7 @@ def read_topic_id(disk: Disk, folder: str) -> uuid.UUID:
 def start_empty(
     disk: Disk, segments: Sequence[Segment], offset: int, now_ms: int
 ) -> Phases[Contents]:
-    """Remove these segments, which make up the whole log, and start again at ``offset``.
+    """Remove all of a log's segments, in the given order, and start again at ``offset``.
 
     The producer state is removed too, because this replica does not know what the producers wrote
     in the skipped offsets. If the state were kept, a transaction whose marker was skipped would
@@ -203,7 +203,7 @@ def start_empty(
         if is_snapshot or marked_offset(name) is not None or trimmed_offset(name) is not None:
             disk.remove(f"{folder}/{name}")
     yield [DirectoryEntries(folder)]  # The old markers must not outlive the first segment.
-    for segment in reversed(segments):
+    for segment in segments:
         remove_segment_files(disk, segment)
     fresh = Segment(folder, offset, now_ms)
     # Create the file even if nothing is ever written to it, because its name records where the log
@@ -321,7 +321,8 @@ class _Loader:
             self._check_start()
         if self._log_end_offset < start:
             # The leader has meanwhile deleted all the records that this log contains, so start with
-            # an empty log.
+            # an empty log. The oldest segment goes first: after an interruption, the rest must
+            # still reach the recovery point.
             contents = yield from start_empty(self._disk, self._segments, start, options.now_ms)
             self._epochs.clear()
         else:
