@@ -79,7 +79,8 @@ class FileTruncation:
         if end < self.log_start_offset:
             # The log start offset lay within the first removed batch, so no readable record is
             # left.
-            return (yield from start_empty(disk, segments[::-1], self.log_start_offset, self.now_ms))
+            segments.reverse()
+            return (yield from start_empty(disk, segments, self.log_start_offset, self.now_ms))
         replay = ProducerReplay(
             disk,
             segments,
