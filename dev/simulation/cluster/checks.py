@@ -298,8 +298,9 @@ class Checker:
                 self.cluster.fail(f"high watermark {mark} of {where} is not stored at its leader")
         before = self.marks.get(replica, 0)
         # If a follower's disk has corrupted data, it may copy records from its leader again.
-        mends = isinstance(state, Follower) and self.cluster.nodes[n].disk.may_be_damaged
-        if mark < before and not mends:
+        is_rotten = replica.log.folder in self.cluster.rotten.get(n, ())
+        is_damaged = is_rotten or self.cluster.nodes[n].disk.may_be_damaged
+        if mark < before and not (isinstance(state, Follower) and is_damaged):
             self.cluster.fail(f"high watermark of {where} at node {n} falls: {before} to {mark}")
         self.marks[replica] = mark
         if mark > self.committed.get(key, 0):
