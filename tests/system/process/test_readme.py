@@ -27,7 +27,7 @@ LOCAL_CLUSTERS = (PAGES / "guides" / "local-clusters.md").read_text()
 
 
 def _example(heading: str, page: str = README) -> str:
-    section = page.split(f"## {heading}\n")[1].split("\n##")[0]
+    section = page.split(f"## {heading}\n")[1].split("\n##", maxsplit=1)[0]
     (code,) = re.findall(r"^```\w+\n(.*?)^```", section, re.DOTALL | re.MULTILINE)
     return str(code)
 
