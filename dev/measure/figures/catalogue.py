@@ -221,10 +221,10 @@ def _deployment(name: str, load: Application) -> Figure:
     )
 
 
-def _beside_backlog(acks: str, name: str, words: str) -> Figure:
+def _beside_backlog(acks: str, name: str, words: str, statistic: str) -> Figure:
     return Figure(
         f"backlog-acks-{acks}-{name}",
-        f"acks={acks}: {words}",
+        f"live records {words}, acks={acks}: {statistic}",
         "backlog",
         {"acks": acks},
         name,
@@ -321,12 +321,12 @@ TABLES: dict[str, tuple[Figure, ...]] = {
             phrase="catching up with a backlog",
         ),
         *(
-            _beside_backlog(acks, name, words)
+            _beside_backlog(acks, *row)
             for acks in ACKS
-            for name, words in (
-                ("before_consumed_p50_ms", "median delivery before the catch-up"),
-                ("during_consumed_p50_ms", "median delivery during the catch-up"),
-                ("during_consumed_p99_ms", "99th percentile during the catch-up"),
+            for row in (
+                ("before_consumed_p50_ms", "before a group reads a backlog", "median delivery"),
+                ("during_consumed_p50_ms", "while a group reads a backlog", "median delivery"),
+                ("during_consumed_p99_ms", "while a group reads a backlog", "99th percentile"),
             )
         ),
     ),
