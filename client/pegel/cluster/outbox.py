@@ -300,10 +300,7 @@ class Outbox:
 
     @property
     def is_idle(self) -> bool:
-        for output in self._outputs:  # noqa: SIM110  # a generator would slow each commit down
-            if not output.is_idle:
-                return False
-        return True
+        return not self._outputs or all(output.is_idle for output in self._outputs)
 
     @property
     def delivered(self) -> int:
