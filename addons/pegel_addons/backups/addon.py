@@ -1,4 +1,4 @@
-"""What backups add: brokers pause commits, and accept the records of a restore."""
+"""Declares the add-on for backups: its request handlers, its command and its health check."""
 
 from __future__ import annotations
 

@@ -59,7 +59,7 @@ def missing(commit: str) -> str:
 
 
 def write_metadata(folder: Path, number: str, groups: Mapping[str, Mapping[str, str]]) -> None:
-    """Declare these entry points for a Pegel in ``folder``, in place of the installed ones."""
+    """Write package metadata, so that the release in ``folder`` finds these entry points."""
     info = folder / f"pegel-{number}.dist-info"
     info.mkdir()
     (info / "METADATA").write_text(f"Metadata-Version: 2.1\nName: pegel\nVersion: {number}\n")

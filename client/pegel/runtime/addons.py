@@ -23,9 +23,10 @@ class AddOn(NamedTuple):
     node: Part | None = None
     # A command for each name. "topics.dead-letters" is `pegel topics dead-letters`.
     commands: Mapping[str, Part] = {}
-    # For each type of group, the ``GroupView`` with which `pegel groups describe` shows it.
+    # A ``GroupView`` for each type of group, such as "share". `pegel groups` prints such groups
+    # through that view.
     group_views: Mapping[str, Part] = {}
-    # A ``TopicCheck``, a ``GroupDiagnosis`` and a ``FeatureCheck``, for the checks of health.
+    # The ``TopicCheck``, ``GroupDiagnosis`` and ``FeatureCheck`` that `pegel cluster health` runs.
     topic_check: Part | None = None
     group_diagnosis: Part | None = None
     feature_check: Part | None = None
@@ -34,7 +35,7 @@ class AddOn(NamedTuple):
     local_registry: Part | None = None
     # The class of the ``Workers`` of `pegel chaos` and `pegel soak`.
     workers: Part | None = None
-    # The classes that ``pegel.testing.suite`` shows, by name.
+    # A dictionary of the pytest fixture's classes by name; ``pegel.testing.suite`` exports them.
     fixture_types: Part | None = None
 
 

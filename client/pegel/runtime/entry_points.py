@@ -39,7 +39,7 @@ def _own_distribution() -> Distribution:
     Another release's metadata without the group of add-ons is refused. With it, nodes would run
     without queues and locks, and commands would skip the add-ons' checks, without an error.
     """
-    # This import takes a tenth of a command's time, and many commands do not need it.
+    # Importing this module at the top would make every command a tenth slower.
     from importlib.metadata import distributions
 
     for found in distributions(name="pegel"):

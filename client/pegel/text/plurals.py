@@ -19,7 +19,7 @@ def joined(names: Sequence[str | int]) -> str:
 
 
 def some(names: Sequence[str]) -> str:
-    """The first few names, and how many more there are."""
+    """List the first few names and count the rest, as in ``a, b, c, d, e and 3 more``."""
     more = len(names) - _NAMES_SHOWN
     return ", ".join(names[:_NAMES_SHOWN]) + (f" and {more:,} more" if more > 0 else "")
 

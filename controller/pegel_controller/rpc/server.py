@@ -76,7 +76,7 @@ class RpcService(Protocol):
 
 
 def unreachable_of(body: object) -> list[int]:
-    """The nodes that a ping lists; empty if it has no such list."""
+    """Return the nodes that the sender of a ping cannot reach; none if the ping lists none."""
     match body:
         case [[*named], *_]:
             node_ids = [node_id for node_id in named if type(node_id) is int]

@@ -23,7 +23,7 @@ class LocalRegistry(Protocol):
 
     @property
     def user_info(self) -> str:
-        """``user:password`` for its clients; "" if they need none."""
+        """The login for the registry, as ``user:password``; "" if no login is needed."""
         ...
 
     def start(self, lifeline: int) -> str:
@@ -63,5 +63,8 @@ def with_registry(settings: tuple[str, ...], option: str | None) -> tuple[str, .
 
 
 def registry_settings(url: str, login: str) -> list[str]:
-    """As ``KEY=VALUE``; ``login`` is ``user:password``, or ""."""
+    """Return the nodes' settings for a registry, each as ``KEY=VALUE``.
+
+    ``login`` is ``user:password``, or "" if the registry needs no login.
+    """
     return [f"{REGISTRY_URL}={url}", *([f"{REGISTRY_USER}={login}"] if login else [])]

@@ -62,7 +62,10 @@ def fill(page: str, result: Result) -> str:
 
 
 def _summary(result: Result) -> str:
-    """The README's medians, defaults against defaults. The last row is the worst loss to Kafka."""
+    """Return the README's table, in which both systems have their default settings.
+
+    The last row is the figure in which Pegel is furthest behind Kafka.
+    """
     result = result.by_default()
     rows = [figure for figure in FIGURES if figure.is_headline]
     lost = [f for f in _measured(FIGURES, result) if f.systems is BROKERS and _loses(f, result)]
@@ -75,7 +78,7 @@ def _summary(result: Result) -> str:
 
 
 def _summary_row(figure: Figure, result: Result) -> str:
-    """The winner's cell is bold."""
+    """Return a row with both medians. The median of a clear winner is bold."""
     ours, theirs = (
         f"{_number(median(rounds))} {figure.unit}" for rounds in _compared(figure, result)
     )

@@ -63,7 +63,7 @@ _topic_filter = partial(
 
 
 class GroupView(Protocol):
-    """How an add-on shows the groups of one type."""
+    """Prints the groups of a type that an add-on provides, such as share groups."""
 
     def describe_lag(self, records: int) -> str: ...
     def print_tables(self, group: GroupDescription, lags: Sequence[PartitionLag]) -> None: ...
