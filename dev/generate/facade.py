@@ -60,6 +60,7 @@ FACADES = (
         "from threading import get_ident\nfrom typing import Any\n"
         "from pegel.sync.portal import T\n"
         "from pegel.consumer.reading.cursor import Reader\n"
+        "from pegel.sync.direct_calls import DirectCommit\n"
         "from pegel.sync.forgotten import ConsumerWatch\n"
         "from pegel.sync.reentry import held_check, reentry_error\n",
     ),
@@ -105,7 +106,9 @@ FACADES = (
         "from dataclasses import replace\n"
         "from pegel.arguments.checks import check_number\n"
         "from pegel.runtime.processes.sigterm import SIGTERM\n"
+        "from pegel.producer.appender import SerializedRecord\n"
         "from pegel.sync.admin import Admin\n"
+        "from pegel.sync.direct_calls import DirectSend\n"
         "from pegel.sync.consumer import Consumer\n"
         "from pegel.sync.locks.election import Election\n"
         "from pegel.sync.locks.lock import Lock\n"
@@ -159,6 +162,38 @@ BODIES = {
                 return
             self._portal.call_last(self._inner.close(timeout))
     ''',
+    "Client.send": '''
+        @names_our_arguments
+        def send(
+            self,
+            topic: str,
+            value: bytes | str | None,
+            *,
+            key: bytes | str | None = None,
+            partition: int | None = None,
+            headers: GivenHeaders = (),
+            timestamp: int | datetime | None = None,
+            timeout: float | None = None,
+        ) -> RecordMetadata:
+            DOC
+            record = SerializedRecord(topic, value, key, partition, headers, timestamp)
+            return DirectSend(self._inner._default_producer, record).run(self._portal, timeout)
+    ''',
+    "Producer.send": '''
+        def send(
+            self,
+            topic: str,
+            value: V_contra | None,
+            *,
+            key: K_contra | None = None,
+            partition: int | None = None,
+            headers: GivenHeaders = (),
+            timestamp: int | datetime | None = None,
+            timeout: float | None = None,
+        ) -> RecordMetadata:
+            DOC
+            return self._portal.send(topic, value, key, partition, headers, timestamp, timeout)
+    ''',
     "Producer.send_soon": '''
         def send_soon(
             self,
@@ -210,6 +245,12 @@ BODIES = {
         def close(self, timeout: float | None = None) -> None:
             DOC
             self._portal.call_closing(self._inner.close(timeout))
+    ''',
+    "Consumer.commit": '''
+        def commit(self, offsets: Offsets | None = None, *, timeout: float | None = None) -> None:
+            DOC
+            given = None if offsets is None else collected(offsets)
+            DirectCommit(self._inner, given, timeout).run(self._portal)
     ''',
     "Consumer.stop": '''
         def stop(self) -> None:

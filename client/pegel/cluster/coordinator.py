@@ -10,6 +10,7 @@ from operator import attrgetter
 from typing import TypeVar
 
 from pegel.cluster.cluster import Cluster
+from pegel.cluster.network.connection import Connection
 from pegel.cluster.network.pool import CONTROL, Endpoint, ask
 from pegel.errors import (
     BrokerError,
@@ -91,6 +92,11 @@ class Coordinator:
         found = response.coordinators[0] if response.coordinators else response
         check_result(found, self._what, needs=self.needs, name=self.name)
         return Endpoint(found.node_id, found.host, found.port)
+
+    def connection(self) -> Connection | None:
+        """Return the open connection to the broker that was the coordinator last, if any."""
+        known = self._known
+        return None if known is None else self._cluster.pool.ready(known, self.purpose)
 
     async def ask(
         self,

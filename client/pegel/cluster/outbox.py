@@ -300,7 +300,10 @@ class Outbox:
 
     @property
     def is_idle(self) -> bool:
-        return not self._outputs or all(output.is_idle for output in self._outputs)
+        for output in self._outputs:  # noqa: SIM110  # a generator would take longer
+            if not output.is_idle:
+                return False
+        return True
 
     @property
     def delivered(self) -> int:

@@ -23,10 +23,12 @@ from pegel.cluster.patience import SHORT_WAIT
 from pegel.config import ConsumerOptions
 from pegel.consumer.choice import Choice
 from pegel.consumer.commits.offsets import Keep, commit_offsets, next_offsets
+from pegel.consumer.commits.quick_commits import BRIEFLY, QuickCommit
 from pegel.consumer.group.hooks import RebalanceCallbacks
 from pegel.consumer.group.in_transaction import InTransaction
 from pegel.consumer.group.session import GroupSession
 from pegel.consumer.lifecycle import Lifecycle
+from pegel.consumer.members.group_protocol import NO_GENERATION
 from pegel.consumer.opening import Opening
 from pegel.consumer.polling import Poller
 from pegel.consumer.reading.cursor import Loop
@@ -107,6 +109,7 @@ class Consumer(Generic[K, V]):
         self._progress = Progress(self._subscription)
         self._read_size = options.max_records
         self._keep: Keep = commit_offsets  # for commits by hand, and for automatic ones
+        self._commits_quickly = False  # as the latest commit did; for the synchronous client
         self._opening = Opening(cluster, options)
         self._running: RunningConsumer[K, V] | None = None
         self._stats = clients.watch_consumer(self)
@@ -315,6 +318,28 @@ class Consumer(Generic[K, V]):
             ValueError: no group, or ``commit="none"``. PegelError: not committed.
         """
         running = await self._started_or_leaving(timeout)
+        chosen = self._to_commit(running, offsets)
+        wait = self._lifecycle.timeout(timeout)
+        if not chosen:
+            return
+        loop = asyncio.get_running_loop()
+        ended: asyncio.Future[None] = loop.create_future()
+        quick = self._commit_quickly(chosen, offsets is None, wait, partial(_complete, ended))
+        if quick is None:
+            await self._commit(chosen, offsets is None, wait)
+            return
+        began, timer = loop.time(), loop.call_later(BRIEFLY, _complete, ended)
+        try:
+            await ended
+        finally:
+            timer.cancel()
+            quick.end()
+        await self._finish_commit(quick, offsets is None, wait - (loop.time() - began))
+
+    def _to_commit(
+        self, running: RunningConsumer[K, V], offsets: Offsets | None
+    ) -> dict[TopicPartition, CommittedOffset]:
+        """Return the offsets that a call of ``commit`` means, or raise why it cannot commit."""
         group = running.group
         if group is None or not self.has_group:
             raise ValueError('cannot commit: this consumer has no group, or has commit="none"')
@@ -322,27 +347,69 @@ class Consumer(Generic[K, V]):
             raise ValueError(
                 "the open transaction commits what this consumer reads: leave out this commit()"
             )
-        if offsets is None:
-            if isinstance(group, GroupSession):
-                group.check_positions()
-            chosen = self._progress.positions(processed=group.is_in_hook)
-        else:
-            chosen = next_offsets(offsets)
-        wait = self._lifecycle.timeout(timeout)
-        if chosen:
-            if not self._cluster.outbox.is_idle:
-                wait = await _deliver(running.results, wait)
-            if running.results.have_failed():
-                caller = owner_behind(Consumer.commit.__code__)
-                wait -= await running.results.wait_for_owners(caller, wait / 2)
-                if (failure := running.results.take_for(caller)) is not None:
-                    raise failure
+        if offsets is not None:
+            return next_offsets(offsets)
+        if isinstance(group, GroupSession):
+            group.check_positions()
+        return self._progress.positions(processed=group.is_in_hook)
+
+    def _commit_quickly(
+        self,
+        chosen: Mapping[TopicPartition, CommittedOffset],
+        are_positions: bool,
+        wait: float,
+        wake: Callable[[], object],
+    ) -> QuickCommit | None:
+        """Begin a quick commit, unless there is anything to wait for, to report or to show."""
+        running, quick = self._running, None
+        if (
+            running is not None
+            and (group := running.group) is not None
+            and wait > 2 * BRIEFLY
+            and self._keep is commit_offsets
+            and not (self._lifecycle.is_closed or group.is_in_hook or running.results.have_failed())
+            and self._cluster.outbox.is_idle
+        ):
+            if not isinstance(group, GroupSession):
+                quick = group.offsets.commit_quickly(chosen, None, wake, moved_only=False)
+            elif (who := group.identity).generation != NO_GENERATION:
+                quick = group.offsets.commit_quickly(chosen, who, wake, moved_only=are_positions)
+        self._commits_quickly = quick is not None
+        return quick
+
+    async def _finish_commit(self, quick: QuickCommit, are_positions: bool, wait: float) -> None:
+        """Make an ordinary commit, unless the coordinator has confirmed the quick one."""
+        quick.end()
+        if not quick.is_confirmed:
             try:
-                await group.offsets.commit(chosen, wait, in_hook=group.is_in_hook)
-            except CommitFailedError as error:
-                error.retriable = False  # by then, a partition may have a new owner
-                raise
-            self._progress.committed(chosen)
+                await self._commit(quick.chosen, are_positions, wait)
+            finally:
+                quick.withdraw()
+
+    async def _commit(
+        self, chosen: Mapping[TopicPartition, CommittedOffset], are_positions: bool, wait: float
+    ) -> None:
+        running = self._running
+        assert running is not None
+        group = running.group
+        assert group is not None
+        if not self._cluster.outbox.is_idle:
+            wait = await _deliver(running.results, wait)
+        if running.results.have_failed():
+            caller = owner_behind(Consumer.commit.__code__)
+            wait -= await running.results.wait_for_owners(caller, wait / 2)
+            if (failure := running.results.take_for(caller)) is not None:
+                raise failure
+        # Without members, a group's offsets expire unless they are repeated.
+        moved_only = are_positions and isinstance(group, GroupSession)
+        try:
+            await group.offsets.commit(
+                chosen, wait, in_hook=group.is_in_hook, moved_only=moved_only
+            )
+        except CommitFailedError as error:
+            error.retriable = False  # by then, a partition may have a new owner
+            raise
+        self._progress.committed(chosen)
 
     async def committed(
         self, *partitions: TopicPartition | tuple[str, int], timeout: float | None = None
@@ -753,6 +820,11 @@ async def _deliver(results: Results, timeout: float) -> float:
             f"nothing was committed, because earlier sends were not acknowledged in {span(timeout)}"
         ) from None
     return max(0.0, ends - asyncio.get_running_loop().time())
+
+
+def _complete(future: asyncio.Future[None]) -> None:
+    if not future.done():
+        future.set_result(None)
 
 
 def _deadline(timeout: float | None) -> float | None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 
 from pegel.errors import PegelError, RequestTimeoutError, with_outcome
-from pegel.producer.batch import ManyDelivery, ProducerBatch
+from pegel.producer.batch import ProducerBatch, delivery_of
 from pegel.producer.sender import Sender
 from pegel.runtime.scheduling.timeouts import time_limit_at
 from pegel.text.plurals import span
@@ -33,10 +33,8 @@ async def acknowledged(
                     await waiter
         except (TimeoutError, asyncio.CancelledError) as error:
             batch.leave(waiter)
-            delivery = ManyDelivery()
-            delivery.add(batch, index, 1)
             is_cancelled = isinstance(error, asyncio.CancelledError)
-            may_be_written = sender.withdraw(delivery, is_cancelled=is_cancelled)
+            may_be_written = sender.withdraw(delivery_of(batch, index), is_cancelled=is_cancelled)
             if not is_cancelled:
                 raise timed_out(batch.topic, timeout, 1, may_be_written) from None
             raise

@@ -84,6 +84,7 @@ class ProducerBatch:
         "_result",
         "_trace",
         "_waiters",
+        "_wakers",
         "callbacks",
         "created",
         "deadline",
@@ -131,6 +132,7 @@ class ProducerBatch:
         self._result = _NO_RESULT
         self._loop = loop
         self._waiters: dict[asyncio.Future[None], None] = {}
+        self._wakers: list[Callable[[], object]] = []
         self.identity: ProducerIdentity = NO_IDENTITY
         self.sequence = NO_SEQUENCE
         self.encoded: bytearray | None = None
@@ -167,7 +169,9 @@ class ProducerBatch:
     ) -> int:
         """Add one record; returns its index. Like ``extend`` with one record, but cheaper."""
         index = len(self.values)
-        if isinstance(self.timestamps, list):
+        if index == 0:
+            self.timestamps = timestamp
+        elif isinstance(self.timestamps, list):
             self.timestamps.append(timestamp)
         elif timestamp != self.timestamps:
             self._extend_timestamps(index, 1, timestamp)
@@ -344,6 +348,8 @@ class ProducerBatch:
             if not waiter.done():
                 waiter.set_result(None)
         self._waiters.clear()
+        while self._wakers:
+            self._wakers.pop()()
 
     def result(self) -> BatchResult:
         """The result of a batch that is ``done``; raises its error."""
@@ -363,6 +369,10 @@ class ProducerBatch:
         else:
             self._waiters[waiter] = None
         return waiter
+
+    def when_done(self, wake: Callable[[], object]) -> None:
+        """Call ``wake`` as soon as this unfinished batch is done, without a future in between."""
+        self._wakers.append(wake)
 
     def leave(self, waiter: asyncio.Future[None]) -> None:
         """Remove a waiter that nobody awaits any more."""
@@ -755,3 +765,10 @@ class ManyDelivery:
 def failed_parts(delivery: ManyDelivery) -> list[tuple[ProducerBatch, int, int]]:
     """The failed records of a delivery that is done: batch, first index and count."""
     return [place for place in delivery._places() if place[0].error is not None]
+
+
+def delivery_of(batch: ProducerBatch, index: int) -> ManyDelivery:
+    """Return the record with this index in ``batch`` as the only one of a call."""
+    delivery = ManyDelivery()
+    delivery.add(batch, index, 1)
+    return delivery

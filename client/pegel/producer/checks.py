@@ -71,7 +71,11 @@ def as_fields(
     value: object, key: object, headers: object
 ) -> tuple[bytes | None, bytes | None, Headers]:
     """Convert the text and the dict that a record may have. Raises TypeError or ValueError."""
-    return as_bytes("value", value), as_bytes("key", key), as_headers(headers)
+    return (
+        value if type(value) is bytes else as_bytes("value", value),
+        key if key is None or type(key) is bytes else as_bytes("key", key),
+        as_headers(headers) if headers else (),
+    )
 
 
 def measure_headers(column: Sequence[Any]) -> tuple[Sequence[Headers], list[int]]:

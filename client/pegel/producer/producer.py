@@ -51,6 +51,7 @@ from pegel.producer.batch import (
     ManyDelivery,
     OnDelivery,
     deliver,
+    delivery_of,
     tell,
 )
 from pegel.producer.checks import (
@@ -173,17 +174,25 @@ class Producer(Generic[K_contra, V_contra]):
             TypeError, ValueError: a value that no record can contain.
         """
         self._check_loop()
-        ends = None if timeout is None else self._loop.time() + (timeout := as_timeout(timeout))
+        left = timeout = None if timeout is None else as_timeout(timeout)
         data: Any = value
         key_data: Any = key
         if self._converts:
             if self.serializers.depend_on_topics:
+                began = self._loop.time()
                 await self._find_serializers(topic, (value,), (key,), timeout)
+                left = None if timeout is None else timeout - (self._loop.time() - began)
             data, key_data = self.serializers.record(topic, value, key)
         record = SerializedRecord(topic, data, key_data, partition, headers, timestamp)
-        _, batch, index = self._put_now(record) or await self._put_later(record, ends)
-        batch.own(index, None)
-        self._sender.wake()
+        return await self._send(record, left, timeout)
+
+    async def _send(
+        self, record: SerializedRecord, left: float | None, timeout: float | None
+    ) -> RecordMetadata:
+        """Send the record within the seconds that are ``left`` of the call's ``timeout``."""
+        ends = None if left is None else self._loop.time() + left
+        queue, batch, index = self._put_now(record) or await self._put_later(record, left)
+        self._sender.send_awaited(queue, batch, index)
         return await acknowledged(self._sender, batch, index, ends, timeout)
 
     async def send_soon(
@@ -243,9 +252,7 @@ class Producer(Generic[K_contra, V_contra]):
             try:  # send what there is, and let others work, before accepting more
                 await asyncio.sleep(0)
             except asyncio.CancelledError:
-                cancelled = ManyDelivery()
-                cancelled.add(batch, index, 1)
-                self._sender.withdraw(cancelled, is_cancelled=True)
+                self._sender.withdraw(delivery_of(batch, index), is_cancelled=True)
                 raise
         elif timestamp is None and not (self._transactor or queue.attempts):
             count = self._partitions_now(topic)
@@ -291,14 +298,16 @@ class Producer(Generic[K_contra, V_contra]):
         if known is None or self._closed or self._lookups.hold(topic):
             return None
         count = len(known.partitions)
-        if lacks_partition(count, partition) or not self._sender.memory.try_acquire(record.size):
+        if partition is not None and lacks_partition(count, partition):
+            return None
+        if not self._sender.memory.try_acquire(record.size):
             return None
         return self._appender.put_one(record, count)
 
-    async def _put_later(self, record: SerializedRecord, ends: float | None) -> Place:
+    async def _put_later(self, record: SerializedRecord, timeout: float | None) -> Place:
         """Put a record into its batch, once the topic is known and there is memory for it."""
         topic, partition, size = record.topic, record.partition, record.size
-        wait = self._options.delivery_timeout if ends is None else ends - self._loop.time()
+        wait = self._options.delivery_timeout if timeout is None else timeout
         ends = self._loop.time() + wait
         transaction = self._transaction()
         count = await self._partitions(topic, wait, partition)

@@ -7,7 +7,7 @@ from enum import Enum
 from math import inf
 from typing import Final
 
-from pegel.cluster.metadata_cache import ClusterView
+from pegel.cluster.metadata_cache import ClusterView, Topic
 from pegel.cluster.network.connection import Connection
 from pegel.cluster.network.pool import Endpoint
 from pegel.config import ProducerOptions
@@ -29,6 +29,7 @@ from pegel.protocol.messages.produce import (
 )
 from pegel.protocol.record_batch import Codec
 from pegel.protocol.schema import NULL_UUID
+from pegel.protocol.templates import ProduceTemplate
 from pegel.text.plurals import counted, span
 
 # The batches of one request, which has at most one from each queue.
@@ -302,3 +303,13 @@ class InFlight:
             for topic in response.responses
             for answer in topic.partition_responses
         }
+
+
+class Route:
+    """Where a partition's single batch goes, for as long as ``topic`` is the topic's metadata."""
+
+    __slots__ = ("broker", "connection", "names", "template", "topic")
+
+    def __init__(self, template: ProduceTemplate, example: InFlight, topic: Topic) -> None:
+        self.template, self.topic = template, topic
+        self.broker, self.connection, self.names = example.broker, example.connection, example.names

@@ -24,6 +24,7 @@ from pegel.errors import (
     ClosedError,
     PegelError,
     RequestTimeoutError,
+    UnsupportedVersionError,
     broker_error,
     to_error_code,
     with_outcome,
@@ -42,6 +43,7 @@ from pegel.producer.requests import (
     Batches,
     BrokerState,
     InFlight,
+    Route,
     action_for,
     encode_all,
     expired,
@@ -55,9 +57,15 @@ from pegel.producer.without_acks import (
     wait_until_received,
 )
 from pegel.protocol.errors import ErrorCode
-from pegel.protocol.messages.produce import NodeEndpoint, PartitionProduceResponse, ProduceResponse
+from pegel.protocol.messages.produce import (
+    NodeEndpoint,
+    PartitionProduceResponse,
+    ProduceRequest,
+    ProduceResponse,
+)
 from pegel.protocol.mypyc_support import Forwarded, mypyc_attr
 from pegel.protocol.schema import Message
+from pegel.protocol.templates import PRODUCE_FROM, ProduceTemplate
 from pegel.text.plurals import counted
 
 _WATCH_INTERVAL = 0.1
@@ -127,6 +135,7 @@ class Sender:
         # Queues with something pending or in flight; a dict keeps them in order of arrival.
         self._active: dict[PartitionQueue, None] = {}
         self._brokers: dict[int, BrokerState] = {}
+        self._routes: dict[PartitionQueue, Route] = {}
         self._ids = ProducerIds(cluster, self.queues)
         self._delivery_timeout = options.delivery_timeout
         self._request_timeout = cluster.options.request_timeout
@@ -135,6 +144,8 @@ class Sender:
         self._purpose = PRODUCE if self._acks else PRODUCE_WITHOUT_ACKS
         self._run_scheduled = False
         self._scheduled_at = 0.0
+        # The latest response was for a single record, and nothing has been queued since.
+        self._was_alone = False
         self._timer: asyncio.TimerHandle | None = None
         self._watch: asyncio.TimerHandle | None = None
         self._flushing = 0
@@ -207,10 +218,21 @@ class Sender:
 
     def wake(self) -> None:
         """Process the queues in the next iteration of the loop, once for any number of calls."""
+        self._was_alone = False
         if not self._run_scheduled and not self._closed:
             self._run_scheduled = True
             self._scheduled_at = self._cluster.clock.monotonic()
             self._loop.call_soon(self._run)
+
+    def send_awaited(self, queue: PartitionQueue, batch: ProducerBatch, index: int) -> None:
+        """Like ``wake``, for a record whose call waits for it, and that therefore has no owner.
+
+        While records come one at a time, there is nothing to gather and nothing to plan.
+        """
+        batch.own(index, None)
+        was_alone, self._was_alone = self._was_alone, False
+        if not (was_alone and self._send_alone(queue, batch)):
+            self.wake()
 
     @property
     def is_kept_waiting(self) -> bool:
@@ -509,19 +531,14 @@ class Sender:
         now: float,
     ) -> None:
         acks, timeout = self._acks, self._request_timeout
-        gate = self._gate
-        for queue, failed in encode_all(
-            batches, self._codec, self._level, transactional=gate is not None
-        ).items():
-            batch = batches.pop(queue)
-            queue.on_given_up(batch)
-            self._fail(batch, failed)
-            self.wake()
+        is_transactional = self._gate is not None
+        if failed := encode_all(batches, self._codec, self._level, transactional=is_transactional):
+            self._give_up(batches, failed)
         if not batches:
             return
         sent = InFlight(broker, connection, batches, now, now + timeout)
         try:
-            self._write(sent, timeout)
+            self._write(sent)
         except PegelError as error:
             self._on_request_failed(sent, error)
             return
@@ -540,6 +557,61 @@ class Sender:
             self._finish_sent(broker)
             self.wake()
 
+    def _send_alone(self, queue: PartitionQueue, batch: ProducerBatch) -> bool:
+        """Send the producer's only batch with a template; return False if it needs a plan."""
+        route, now, limits = self._routes.get(queue), batch.created, self._limits
+        if self._gate is not None or queue.due(now, limits.linger, limits.max_in_flight) > now:
+            return False
+        if (
+            route is None
+            or route.topic is not self._view.topics.get(queue.topic)
+            or route.connection is not self._pool.ready(route.broker.endpoint, self._purpose)
+        ):
+            route = self._find_route(queue, batch)
+        if route is None or route.broker.in_flight or route.broker.not_before > now:
+            return False
+        broker, connection = route.broker, route.connection
+        batches = {queue: queue.take()}
+        if failed := encode_all(batches, self._codec, self._level, transactional=False):
+            self._give_up(batches, failed)
+            return True
+        sent = InFlight(broker, connection, batches, now, now + self._request_timeout)
+        sent.version, sent.names = route.template.version, route.names
+        broker.in_flight.append(sent)
+        on_answer = partial(self._on_alone_done, sent, route.template, queue, batch)
+        connection.send_like(on_answer, route.template, batch.encoded)
+        self._keep_watch()
+        return True
+
+    def _find_route(self, queue: PartitionQueue, batch: ProducerBatch) -> Route | None:
+        """Return the route of a partition that has been written to, if its leader is connected."""
+        topic = self._view.topics.get(queue.topic)
+        leader = self._view.leader(queue.topic, queue.partition)
+        if topic is None or leader is None or (self._idempotent and queue.sequences is None):
+            return None
+        connection = self._pool.ready(leader, self._purpose)
+        if connection is None:
+            return None
+        example = InFlight(self._broker(leader), connection, {queue: batch}, 0.0, inf)
+        try:
+            request = self._build(example)
+        except UnsupportedVersionError:  # ``_send`` fails the batch for that
+            return None
+        if example.version < PRODUCE_FROM:
+            return None
+        example.note_epochs(self._view)
+        template = ProduceTemplate(request, example.version, connection.client_id)
+        route = self._routes[queue] = Route(template, example, topic)
+        return route
+
+    def _give_up(self, batches: Batches, failed: dict[PartitionQueue, PegelError]) -> None:
+        """Fail the batches that cannot be encoded, and remove them from ``batches``."""
+        for queue, error in failed.items():
+            batch = batches.pop(queue)
+            queue.on_given_up(batch)
+            self._fail(batch, error)
+            self.wake()
+
     def _finish_sent(self, broker: BrokerState) -> None:
         """With acks=0: finish the requests that no longer wait in this process."""
         while broker.in_flight:
@@ -550,18 +622,21 @@ class Sender:
             for queue, batch in sent.batches.items():
                 self._on_written(queue, batch, BatchResult(-1, -1))
 
-    def _write(self, sent: InFlight, timeout: float) -> None:
-        acks, gate, connection = self._acks, self._gate, sent.connection
-        request = sent.build(
+    def _write(self, sent: InFlight) -> None:
+        request = self._build(sent)
+        on_answer = None if self._acks == 0 else partial(self._on_done, sent)
+        sent.connection.send_to(on_answer, request, sent.version)
+
+    def _build(self, sent: InFlight) -> ProduceRequest:
+        gate = self._gate
+        return sent.build(
             self._view,
-            acks=acks,
-            timeout=timeout,
+            acks=self._acks,
+            timeout=self._request_timeout,
             codec=self._codec,
             transactional_id=None if gate is None else gate.transactional_id,
             newest=None if gate is None else gate.newest_produce,
         )
-        on_answer = None if acks == 0 else partial(self._on_done, sent)
-        connection.send_to(on_answer, request, sent.version)
 
     # -- responses
 
@@ -580,7 +655,7 @@ class Sender:
         now = self._now()
         if response.throttle_time_ms > 0 and sent.version >= THROTTLED_FROM:
             sent.broker.pause(now, now + response.throttle_time_ms / 1000)
-        answers = sent.answers(response)
+        answers, acknowledged_before = sent.answers(response), self.acknowledged
         for queue, batch in sent.batches.items():
             answer = answers.get((queue.topic, queue.partition))
             if answer is None:
@@ -592,6 +667,29 @@ class Sender:
                 self._on_written(queue, batch, result)
             if queue.idle:
                 self._active.pop(queue, None)
+        self._was_alone = not self._active and self.acknowledged == acknowledged_before + 1
+        if self._active:
+            self.wake()
+
+    def _on_alone_done(
+        self,
+        sent: InFlight,
+        template: ProduceTemplate,
+        queue: PartitionQueue,
+        batch: ProducerBatch,
+        response: Message | PegelError,
+    ) -> None:
+        """Like ``_on_done``, but an acknowledgement that the template has recognized is quicker."""
+        if response is not template.acknowledgement or sent.done or self._closed:
+            self._on_done(sent, response)
+            return
+        sent.done = True
+        sent.broker.in_flight.remove(sent)
+        answer = template.answer
+        self._on_written(queue, batch, BatchResult(answer.base_offset, answer.log_append_time_ms))
+        if queue.idle:
+            self._active.pop(queue, None)
+        self._was_alone = not self._active
         if self._active:
             self.wake()
 
@@ -668,9 +766,9 @@ class Sender:
 
     def _succeed(self, batch: ProducerBatch, result: BatchResult) -> None:
         if not batch.done:
-            age = self._now() - batch.created
-            self.acknowledged += len(batch)
-            self.stats.on_acknowledged(len(batch), batch.size, age)
+            count, age = len(batch), self._now() - batch.created
+            self.acknowledged += count
+            self.stats.on_acknowledged(count, batch.size, age)
             # Wake the calls that wait for memory first, or the next records of this batch's callers
             # would overtake them.
             self.memory.release(batch.size)

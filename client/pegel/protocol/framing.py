@@ -311,6 +311,8 @@ class FrameProtocol(asyncio.BufferedProtocol):
             self._start = start + 4 + size
             self.partial_since = None
             self.on_frame(chunk[start + 4 : start + 4 + size])
+            if self._start == self._end:
+                return
         if self._closed or self._reading_paused or self._deferred or self.partial_since is not None:
             return
         if self._frame is not None or self._end > self._start:

@@ -26,6 +26,7 @@ from pegel.config import (
 )
 from pegel.consumer.group.hooks import Hook
 from pegel.consumer.interceptors import ConsumerInterceptor
+from pegel.producer.appender import SerializedRecord
 from pegel.producer.interceptors import ProducerInterceptor
 from pegel.producer.serializers import Serializer
 from pegel.queues.job import Job
@@ -35,6 +36,7 @@ from pegel.security.credentials import Credentials
 from pegel.security.tls import Tls
 from pegel.sync.admin import Admin
 from pegel.sync.consumer import Consumer
+from pegel.sync.direct_calls import DirectSend
 from pegel.sync.iterables import collected
 from pegel.sync.locks.election import Election
 from pegel.sync.locks.lock import Lock
@@ -154,17 +156,8 @@ class Client:
         timeout: float | None = None,
     ) -> RecordMetadata:
         """Write one record with acks="all", idempotently; see ``Producer.send``."""
-        return self._portal.call(
-            self._inner.send(
-                topic,
-                value,
-                key=key,
-                partition=partition,
-                headers=headers,
-                timestamp=timestamp,
-                timeout=timeout,
-            )
-        )
+        record = SerializedRecord(topic, value, key, partition, headers, timestamp)
+        return DirectSend(self._inner._default_producer, record).run(self._portal, timeout)
 
     def send_many(
         self,

@@ -17,6 +17,7 @@ from typing import Any, Generic
 from pegel.arguments.checks import created_by
 from pegel.consumer.consumer import Consumer as AsyncConsumer
 from pegel.consumer.reading.cursor import Reader
+from pegel.sync.direct_calls import DirectCommit
 from pegel.sync.forgotten import ConsumerWatch
 from pegel.sync.iterables import collected
 from pegel.sync.portal import Portal, T
@@ -255,7 +256,8 @@ class Consumer(Generic[K, V]):
                 again whatever was read since the last commit.
             ValueError: no group, or ``commit="none"``. PegelError: not committed.
         """
-        return self._portal.call(self._inner.commit(collected(offsets), timeout=timeout))
+        given = None if offsets is None else collected(offsets)
+        DirectCommit(self._inner, given, timeout).run(self._portal)
 
     def committed(
         self, *partitions: TopicPartition | tuple[str, int], timeout: float | None = None

@@ -68,6 +68,7 @@ class LoopThread:
         )
         self.thread = threading.Thread(target=self._work, name="pegel-client", daemon=True)
         self.thread.start()
+        self._ident = self.thread.ident
         _threads.add(self)
 
     def _work(self) -> None:
@@ -97,8 +98,17 @@ class LoopThread:
     def is_here(self) -> bool:
         """Whether this is the event loop's thread, which must not wait for itself."""
         if self.has_thread:
-            return threading.current_thread() is self.thread
+            return _thread.get_ident() == self._ident
         return threading.current_thread() is threading.main_thread() and self.loop.is_running()
+
+    def serves_caller(self) -> bool:
+        """Whether the thread takes calls, and the caller is another thread of the same process."""
+        return (
+            self.has_thread
+            and not self.is_closed
+            and _thread.get_ident() != self._ident
+            and self.process == os.getpid()
+        )
 
     def new_claim(self, client: AsyncClient) -> object:
         """Return an object for the owner to keep. Once it is freed, ``client`` and the thread end.

@@ -149,16 +149,15 @@ class Portal(Caller):
             ClosedError: the client was closed, or created in the parent process before a fork.
         """
         try:
-            self.check()
-            self.locks.refuse_reentry()
+            has_thread = self.check_wait()
         except BaseException:
             work.close()
             raise
-        context = copy_context()
-        context.run(calling_thread.set, threading.current_thread())
+        context, thread = copy_context(), threading.current_thread()
+        context.run(calling_thread.set, thread)
         context.run(sending_for.set, thread_owner())
         context.run(callers_ending.set, current_ending())
-        if not self._runner.has_thread and threading.current_thread() is threading.main_thread():
+        if not has_thread and thread is threading.main_thread():
             try:
                 return context.run(self._loop.run_until_complete, work)
             finally:
@@ -265,6 +264,14 @@ class Portal(Caller):
             raise ClientClosedError("the client is closed")
         if waits:
             self._refuse_own_thread()
+
+    def check_wait(self) -> bool:
+        """Raise the errors of ``call`` before a wait for the event loop; return ``has_thread``."""
+        is_usual = self._runner.serves_caller()
+        if not is_usual:
+            self.check()
+        self.locks.refuse_reentry()
+        return is_usual or self._runner.has_thread
 
     def _refuse_own_thread(self) -> None:
         if self._runner.is_here:

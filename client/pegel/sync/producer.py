@@ -69,18 +69,7 @@ class Producer(Generic[K_contra, V_contra]):
                 BrokerError: the record was not acknowledged; see the error's ``may_be_written``.
             TypeError, ValueError: a value that no record can contain.
         """
-        return self._portal.call_within(
-            timeout,
-            lambda left: self._inner.send(
-                topic,
-                value,
-                key=key,
-                partition=partition,
-                headers=headers,
-                timestamp=timestamp,
-                timeout=left,
-            ),
-        )
+        return self._portal.send(topic, value, key, partition, headers, timestamp, timeout)
 
     def send_soon(
         self,

@@ -31,15 +31,16 @@ class SharedLocks:
     """The locks that callers share with the client's thread."""
 
     def __init__(self) -> None:
-        self._locks: set[RLock] = set()
+        self._checks: set[Callable[[], bool]] = set()
 
     def add(self, lock: RLock, owner: object) -> None:
         """Include ``lock`` for as long as ``owner`` exists."""
-        self._locks.add(lock)
-        weakref.finalize(owner, self._locks.discard, lock)
+        is_held = held_check(lock)
+        self._checks.add(is_held)
+        weakref.finalize(owner, self._checks.discard, is_held)
 
     def refuse_reentry(self) -> None:
         """Raise RuntimeError if the calling thread holds one of the locks."""
-        for lock in self._locks.copy():  # other threads may change the set
-            if held_check(lock)():
+        for is_held in self._checks.copy():  # other threads may change the set
+            if is_held():
                 raise reentry_error()

@@ -30,6 +30,7 @@ from pegel.producer.interceptors import given_record
 from pegel.producer.producer import Producer
 from pegel.producer.record_chunk import RecordChunk
 from pegel.runtime.clock import RealClock
+from pegel.sync.direct_calls import DirectSend
 from pegel.sync.open_chunks import OpenChunks
 from pegel.sync.pending_record import pending_record
 from pegel.sync.portal import Caller, Pending, Portal
@@ -134,6 +135,36 @@ class SendBuffer(Caller):
     ) -> T:
         """As ``call``, in ``timeout`` seconds altogether: ``work`` gets what is left of them."""
         return self._portal.call(work(self.settle(timeout)))
+
+    def send(
+        self,
+        topic: str,
+        value: Any,
+        key: Any,
+        partition: int | None,
+        headers: GivenHeaders,
+        timestamp: int | datetime | None,
+        timeout: float | None,
+    ) -> RecordMetadata:
+        """As ``Producer.send``."""
+        if self._chunks:
+            timeout = self.settle(timeout)
+        if self._intercepts or self._serializers.depend_on_topics:
+            return self._portal.call(
+                self._producer.send(
+                    topic,
+                    value,
+                    key=key,
+                    partition=partition,
+                    headers=headers,
+                    timestamp=timestamp,
+                    timeout=timeout,
+                )
+            )
+        if self._converts:
+            value, key = self._serializers.record(topic, value, key)
+        record = SerializedRecord(topic, value, key, partition, headers, timestamp)
+        return DirectSend(lambda: self._producer, record).run(self._portal, timeout)
 
     def flush(self, timeout: float | None) -> None:
         """As ``Producer.flush``.

@@ -747,3 +747,13 @@ async def test_a_client_without_an_id_can_send():
         host, port = node.node.addresses.client
         async with AsyncClient(f"{host}:{port}", options=ClientOptions(client_id=None)) as client:
             assert (await client.send("t", b"v")).offset == 0
+
+
+async def test_tasks_that_wait_for_their_records_share_requests() -> None:
+    """A producer whose records come one at a time sends each at once. That must not last."""
+    async with connected() as (cluster, client), client.producer() as producer:
+        for _ in range(3):
+            await producer.send("t", b"alone")
+        for _ in range(10):
+            await asyncio.gather(*[producer.send("t", b"together") for _ in range(20)])
+        assert len(cluster.requests(ProduceRequest)) == 3 + 1 + 10

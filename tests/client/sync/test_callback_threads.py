@@ -34,7 +34,7 @@ def test_callbacks_of_the_synchronous_client(method):
             assert consumer.next_batch().values[0] is None
     mine, clients = {threading.current_thread().name}, {"pegel-client"}
     assert threads == {
-        "serializer": mine if method == "send_soon" else clients,
+        "serializer": mine,
         "partitioner": mine if method == "send_soon" else clients,
         "on_delivery": clients,
         "deserializer": mine,

@@ -103,17 +103,18 @@ def test_a_call_that_comes_while_the_client_is_closed_ends(
 ) -> None:
     monkeypatch.setattr(portals, "_LOOK_AGAIN", 0.01)
     portal = Portal()
-    check = portal.check
+    check = portal.check_wait
 
-    def closed_by_another_thread_right_after() -> None:
-        check()
+    def closed_by_another_thread_right_after() -> bool:
+        has_thread = check()
         if closes_loop:
             portal.stop()
         else:
             portal._loop.call_soon_threadsafe(portal._loop.stop)
             portal._runner.thread.join()
+        return has_thread
 
-    monkeypatch.setattr(portal, "check", closed_by_another_thread_right_after)
+    monkeypatch.setattr(portal, "check_wait", closed_by_another_thread_right_after)
     with pytest.raises(ClosedError):
         portal.run(int)
     if not closes_loop:

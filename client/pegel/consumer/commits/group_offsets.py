@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator
@@ -29,14 +29,17 @@ from pegel.consumer.commits.commit_hold import CommitHold
 from pegel.consumer.commits.latest import Ends
 from pegel.consumer.commits.offsets import (
     AutoCommit,
-    by_hand,
+    ByHand,
     fetch_offsets,
     not_deleted,
     not_in_time,
 )
 from pegel.consumer.commits.output_gate import ConsumerResults, OutputGate
+from pegel.consumer.commits.quick_commits import QuickCommit, QuickCommits
+from pegel.consumer.commits.stored_offsets import StoredOffsets
 from pegel.consumer.commits.topic_ids import SendCommit, TopicIds, commit_unless_deleted, is_deleted
 from pegel.consumer.fetching.fetcher import Fetcher
+from pegel.consumer.members.classic_heartbeats import Identity
 from pegel.consumer.reading.progress import Progress, RewindPoint
 from pegel.consumer.subscription import UNKNOWN, PartitionState, Subscription
 from pegel.errors import NoOffsetError, PegelError, RequestTimeoutError
@@ -86,6 +89,8 @@ class GroupOffsets:
         self._hold = CommitHold(
             transaction_wait, self.gate.add, lambda: has_failed(progress.caller)
         )
+        self._stored = StoredOffsets()
+        self._quick = QuickCommits(coordinator, self._stored, self._auto, progress)
         self._uses_transactions = False
         self._is_closing = False
         # With commit="manual", starts wait here until the program gives the group a position.
@@ -179,6 +184,7 @@ class GroupOffsets:
         return EARLIEST if self._ends is None else self._ends.start(tp)
 
     def _save_start(self, tp: TopicPartition, offset: int) -> None:
+        self._stored.forget([tp])
         if self._auto is not None:
             self._auto.finished(tp, CommittedOffset(offset))
         elif self._options.commit == "manual":
@@ -208,7 +214,10 @@ class GroupOffsets:
 
     def on_processed(self, tp: TopicPartition, position: CommittedOffset) -> None:
         """The program has processed everything before ``position``."""
-        if self._auto is not None and not self._uses_transactions:
+        if self._auto is not None and not (
+            self._uses_transactions or self._stored.has(tp, position)
+        ):
+            self._stored.forget([tp])
             self._hold.add(tp, position)
 
     def on_moved(self, state: PartitionState, before: int) -> None:
@@ -223,6 +232,7 @@ class GroupOffsets:
         elif not self._progress.pass_over(state, before):
             self.on_processed(tp, position)
         elif self._auto is not None:
+            self._stored.forget([tp])
             self.gate.add(tp, position)
 
     def _commit_soon(self, tp: TopicPartition, position: CommittedOffset) -> None:
@@ -252,16 +262,69 @@ class GroupOffsets:
     # -- the program's commits
 
     async def commit(
-        self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, *, in_hook: bool
+        self,
+        offsets: Mapping[TopicPartition, CommittedOffset],
+        timeout: float,
+        *,
+        in_hook: bool,
+        moved_only: bool,
     ) -> None:
-        """Commit what the program asks for, except for outdated offsets. Raises PegelError."""
+        """Commit what the program asks for, except for outdated offsets. Raises PegelError.
+
+        Args:
+            moved_only: leave out the offsets that the group already has.
+        """
         ids = self._subscription.topic_ids
         if self._recreated:
             offsets = self._without_deleted(offsets, in_hook=in_hook)
         if not in_hook:  # ``on_assigned`` may commit the offsets at which partitions are to start
-            if returned := [tp for tp in offsets if tp in self._given_up]:
+            if self._given_up and (returned := [tp for tp in offsets if tp in self._given_up]):
                 await self.find_positions(returned, timeout)
             self._fetcher.deletions.check()
+        if moved_only:
+            offsets = self._stored.moved(offsets)
+        if self._given_up or self._subscription.revoked:
+            offsets = self._without_outdated(offsets)
+        try:
+            async with ByHand(self._auto, offsets, timeout) as left:
+                self._forget_waiting(offsets)
+                changes = self._stored.changes
+                send = self._send_with_starts if self._unsaved_starts else self._send_owned
+                await send(offsets, left, ids)
+        except BaseException as error:
+            self._stored.forget(offsets)
+            if self._auto is not None and _is_late(error):
+                self._auto.is_overdue = True
+            raise
+        if not self._uses_transactions:  # a transaction's offsets take effect at an unknown time
+            self._stored.on_committed(offsets, changes)
+
+    def commit_quickly(
+        self,
+        offsets: Mapping[TopicPartition, CommittedOffset],
+        who: Identity | None,
+        wake: Callable[[], object],
+        *,
+        moved_only: bool,
+    ) -> QuickCommit | None:
+        """Begin what ``commit`` would do, if that is to continue the last commit of one partition.
+
+        That commit has passed the checks for outdated offsets and for deleted topics, and has
+        replaced the waiting ones. Whatever could change these results ends in ``_stored.forget``.
+        """
+        self._fetcher.deletions.check()
+        moved = self._stored.moved(offsets) if moved_only else offsets
+        subscription = self._subscription
+        if len(moved) != 1 or self._unsaved_starts or self._uses_transactions:
+            return None
+        (tp,) = moved
+        if tp in subscription.revoked or tp in self._recreated:
+            return None
+        return self._quick.send(offsets, moved, who, subscription.topic_ids, wake)
+
+    def _without_outdated(
+        self, offsets: Mapping[TopicPartition, CommittedOffset]
+    ) -> dict[TopicPartition, CommittedOffset]:
         current = {tp: at for tp, at in offsets.items() if not self._is_outdated(tp, at.offset)}
         if len(current) < len(offsets):
             self._log.warning(
@@ -270,17 +333,7 @@ class GroupOffsets:
                 self._coordinator.name,
                 some(f"{tp} at {at.offset}" for tp, at in offsets.items() if tp not in current),
             )
-        try:
-            async with by_hand(self._auto, current, timeout) as left:
-                self._forget_waiting(current)
-                send = self._send_with_starts if self._unsaved_starts else self._send_owned
-                await send(current, left, ids)
-        except PegelError as error:
-            if self._auto is not None and (
-                error.retriable or error.code is ErrorCode.REQUEST_TIMED_OUT
-            ):
-                self._auto.is_overdue = True
-            raise
+        return current
 
     def _without_deleted(
         self, offsets: Mapping[TopicPartition, CommittedOffset], *, in_hook: bool
@@ -336,7 +389,7 @@ class GroupOffsets:
     ) -> None:
         """Add offsets to a transaction with ``send``. Raises PegelError."""
         ids = self._subscription.topic_ids
-        async with by_hand(self._auto, offsets, timeout) as left:
+        async with ByHand(self._auto, offsets, timeout) as left:
             await self._send_with_starts({}, left, ids)
             self._forget_waiting(offsets)
             await commit_unless_deleted(self._cluster.metadata, send, offsets, left, ids)
@@ -440,10 +493,11 @@ class GroupOffsets:
                 "client of its own",
             )
 
-    def _forget_waiting(self, partitions: Iterable[TopicPartition]) -> None:
+    def _forget_waiting(self, partitions: Collection[TopicPartition]) -> None:
+        self._stored.forget(partitions)
+        self.gate.forget(partitions)
         for tp in partitions:
             self._hold.forget(tp)
-            self.gate.forget([tp])
             self._unsaved_starts.pop(tp, None)
 
     def on_closing(self) -> None:
@@ -468,6 +522,12 @@ class GroupOffsets:
 
 # Creates the ``GroupOffsets`` of a consumer, given its coordinator and its way to commit.
 NewOffsets = Callable[[Coordinator, SendCommit], GroupOffsets]
+
+
+def _is_late(error: BaseException) -> bool:
+    return isinstance(error, PegelError) and (
+        error.retriable or error.code is ErrorCode.REQUEST_TIMED_OUT
+    )
 
 
 def _no_offset(group: str, tp: TopicPartition) -> NoOffsetError:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from contextlib import suppress
+from typing import Literal
 
 from pegel.arguments.integers import with_ints
 from pegel.cluster.cancelled_tasks import on_cancelled
@@ -162,22 +163,27 @@ async def commit_offsets(
         CommitFailedError: the group went on without this member.
         PegelError: not all of them were committed.
     """
-    ends = asyncio.get_running_loop().time() + timeout
+    ends, ids = asyncio.get_running_loop().time() + timeout, ids or {}
     for portion in in_portions(sorted(offsets.items())) if offsets else [[]]:
         left = ends - asyncio.get_running_loop().time()
-        await _commit(coordinator, portion, who, left, ids or {})
+        request, newest = commit_request(coordinator.name, dict(portion), who, ids)
+        response = await coordinator.ask(
+            request, OffsetCommitResponse, commit_error, timeout=left, newest=newest
+        )
+        if commit_error(response):
+            add_names(response, ids)
+            check_commit(coordinator.name, response, is_member=who is not None)
 
 
-async def _commit(
-    coordinator: Coordinator,
-    offsets: Iterable[tuple[TopicPartition, CommittedOffset]],
+def commit_request(
+    group: str,
+    offsets: Mapping[TopicPartition, CommittedOffset],
     who: Identity | None,
-    timeout: float,
     ids: TopicIds,
-) -> None:
-    """Send one request."""
+) -> tuple[OffsetCommitRequest, int | None]:
+    """Return the request, and the version that it should have if the broker supports that."""
     topics: dict[str, OffsetCommitRequestTopic] = {}
-    for tp, committed in offsets:
+    for tp, committed in offsets.items():
         if (topic := topics.get(tp.topic)) is None:
             topic = topics[tp.topic] = OffsetCommitRequestTopic(name=tp.topic)
         topic.partitions.append(
@@ -189,19 +195,13 @@ async def _commit(
             )
         )
     request = OffsetCommitRequest(
-        group_id=coordinator.name,
+        group_id=group,
         generation_id_or_member_epoch=-1 if who is None else who.generation,
         member_id="" if who is None else who.member_id,
         group_instance_id=None if who is None else who.instance_id,
         topics=list(topics.values()),
     )
-    newest = add_ids(request, ids)
-    response = await coordinator.ask(
-        request, OffsetCommitResponse, commit_error, timeout=timeout, newest=newest
-    )
-    if commit_error(response):
-        add_names(response, ids)
-        check_commit(coordinator.name, response, is_member=who is not None)
+    return request, add_ids(request, ids)
 
 
 def check_commit(
@@ -279,6 +279,32 @@ def commit_error(response: OffsetCommitResponse | TxnOffsetCommitResponse) -> in
     return 0
 
 
+class _Turn(asyncio.Lock):
+    """A lock that counts its holder and its waiters. ``locked`` is false between two holders."""
+
+    users = 0
+    _locked: bool
+
+    def take_if_free(self) -> bool:
+        """Like ``acquire`` if that needs no wait; otherwise return False."""
+        if self.users:
+            return False
+        self.users, self._locked = 1, True
+        return True
+
+    async def acquire(self) -> Literal[True]:
+        self.users += 1
+        try:
+            return await super().acquire()
+        except BaseException:
+            self.users -= 1
+            raise
+
+    def release(self) -> None:
+        self.users -= 1
+        super().release()
+
+
 class AutoCommit:
     """Commits what was processed soon afterwards: one commit at a time, with the latest offsets.
 
@@ -299,7 +325,7 @@ class AutoCommit:
         self._commit, self._on_error = commit, on_error
         self._finished: dict[TopicPartition, CommittedOffset] = {}
         self._under_way: dict[TopicPartition, CommittedOffset] = {}
-        self.turn = asyncio.Lock()
+        self.turn = _Turn()
         self._task: asyncio.Task[None] | None = None
         self._not_before = 0.0  # loop time
         self._is_awaited = asyncio.Event()
@@ -321,6 +347,11 @@ class AutoCommit:
         for tp in partitions:
             self._finished.pop(tp, None)
             self._under_way.pop(tp, None)
+
+    def on_replaced(self, partitions: Iterable[TopicPartition]) -> None:
+        """The program has committed offsets of these partitions itself."""
+        self.forget(partitions)
+        self.is_overdue = False
 
     async def flush(self, timeout: float) -> None:
         """Return when everything that was processed is committed, or cannot be.
@@ -429,33 +460,40 @@ class AutoCommit:
             self._on_error(error)
 
 
-@asynccontextmanager
-async def by_hand(
-    auto: AutoCommit | None, partitions: Iterable[TopicPartition], timeout: float
-) -> AsyncIterator[float]:
+class ByHand:
     """A context in which ``partitions`` are committed explicitly.
 
-    No older automatic commit of them can follow. Yields the remaining time.
+    No older automatic commit of them can follow. Entering returns the remaining time.
 
     Raises:
         CommitFailedError: the commit in progress used up all of the time.
     """
-    if auto is None:
-        yield timeout
-        return
-    now = asyncio.get_running_loop().time
-    ends = now() + timeout
-    try:
-        async with time_limit(timeout):
-            await auto.turn.acquire()
-    except TimeoutError:
-        raise not_in_time(timeout) from None
-    try:
-        yield max(0.0, ends - now())
-        auto.forget(partitions)
-        auto.is_overdue = False
-    finally:
-        auto.turn.release()
+
+    __slots__ = ("_auto", "_partitions", "_timeout")
+
+    def __init__(
+        self, auto: AutoCommit | None, partitions: Iterable[TopicPartition], timeout: float
+    ) -> None:
+        self._auto, self._partitions, self._timeout = auto, partitions, timeout
+
+    async def __aenter__(self) -> float:
+        auto, timeout = self._auto, self._timeout
+        if auto is None or auto.turn.take_if_free():
+            return timeout
+        now = asyncio.get_running_loop().time
+        ends = now() + timeout
+        try:
+            async with time_limit(timeout):
+                await auto.turn.acquire()
+        except TimeoutError:
+            raise not_in_time(timeout) from None
+        return max(0.0, ends - now())
+
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if self._auto is not None:
+            if kind is None:
+                self._auto.on_replaced(self._partitions)
+            self._auto.turn.release()
 
 
 def not_in_time(timeout: float) -> CommitFailedError:

@@ -27,7 +27,7 @@ from pegel.consumer.group.hand_over import HandOver
 from pegel.consumer.group.hand_over_runner import HandOverRunner
 from pegel.consumer.group.hooks import ReaderWork, RebalanceCallbacks
 from pegel.consumer.group.idle_members import LocalMember
-from pegel.consumer.members.classic_heartbeats import PollTimer
+from pegel.consumer.members.classic_heartbeats import Identity, PollTimer
 from pegel.consumer.members.classic_member import ClassicMember
 from pegel.consumer.members.group_protocol import NO_GENERATION
 from pegel.consumer.members.member import Member, MemberContext
@@ -157,6 +157,11 @@ class GroupSession:
         self._has_raised_crash = self._crash is not None
         if busy:
             self._runner.on_got_records()
+
+    @property
+    def identity(self) -> Identity:
+        """The identity with which offsets are committed."""
+        return self._member.identity
 
     def check_positions(self) -> None:
         """Raise CommitFailedError if the program may have dropped records without knowing it."""

@@ -10,7 +10,7 @@ import asyncio
 import logging
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from typing import NamedTuple
 
 from pegel.cluster.coordinator import Coordinator
 from pegel.consumer.reading.progress import Progress
@@ -28,8 +28,7 @@ from pegel.text.plurals import span
 _log = logging.getLogger("pegel.consumer")
 
 
-@dataclass(frozen=True, slots=True)
-class Identity:
+class Identity(NamedTuple):
     """The group, generation and member id that heartbeats and commits are sent with."""
 
     group: str

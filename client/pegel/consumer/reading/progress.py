@@ -24,6 +24,8 @@ _log = logging.getLogger("pegel.consumer")
 BY_HAND = None
 # So many loops in a row that get the same record first are hardly meant to.
 _TOO_MANY_LOOPS = 100
+# Each commit makes a named tuple for each partition, whose own constructor is an interpreted call.
+_new_tuple: Any = tuple.__new__
 
 
 class RewindPoint(NamedTuple):
@@ -202,11 +204,11 @@ class Progress:
 
     def committed(self, offsets: Mapping[TopicPartition, CommittedOffset]) -> None:
         """The user committed these offsets explicitly, so everything before them is processed."""
-        for tp, committed in offsets.items():
-            if (held := self._holding(self._subscription.states.get(tp))) is not None:
-                at = held.cursor
+        for state, (_, at, _) in self._held.items():
+            if at.holds and (committed := offsets.get(state.topic_partition)) is not None:
                 at.finished = max(at.finished, min(committed.offset, at.reached))
-            if (mark := self._marks.get(tp)) is not None:
+        for tp, mark in self._marks.items():
+            if (committed := offsets.get(tp)) is not None and committed.offset > mark.offset:
                 done = min(committed.offset, self.position(mark.state))
                 self._marks[tp] = RewindPoint(mark.state, mark.generation, max(mark.offset, done))
 
@@ -216,8 +218,8 @@ class Progress:
         Args:
             processed: stop before the records that the reader has not finished.
         """
-        held = self._holding(state)
-        if held is None:
+        held = self._held.get(state)
+        if held is None or not held.cursor.holds:
             return state.position
         return held.cursor.finished if processed else held.cursor.reached
 
@@ -227,7 +229,7 @@ class Progress:
         for tp, state in self._subscription.states.items():
             position = self.position(state, processed=processed)
             if position != UNKNOWN:
-                found[tp] = CommittedOffset(position, state.position_epoch)
+                found[tp] = _new_tuple(CommittedOffset, (position, state.position_epoch, ""))
         return found
 
     # -- transactions
