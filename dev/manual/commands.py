@@ -6,6 +6,7 @@ Each command's help is complete by itself. The page says only once what several 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
@@ -32,10 +33,17 @@ _USUAL = (
     "Only show what would be done.",
 )
 _PREVIEW_BY_DEFAULT = "Only show what would be done. This is the default."
-_USUAL_MEANINGS = (
-    "Unless a command says otherwise, `--json` prints one JSON document, and `--dry-run` only "
-    "shows what would be done."
+# A help text of --execute that only repeats what the command does, and says what the default is.
+_PLAIN_EXECUTE = re.compile(
+    r"\w+ (the \w+|them)\.(?P<default> This is the default\.)?( Without this, only show them\.)?"
 )
+_USUAL_MEANINGS = (
+    "Unless a command says otherwise, `--json` prints one JSON document, `--execute` makes the "
+    "change, and `--dry-run` only shows what would be done."
+)
+_RANGES = "Ranges that only exclude negative or oversized numbers are left to `--help`."
+# Ranges that end only where a port or a number of the protocol does.
+_PLAIN_RANGE = re.compile(r"(; | ?\[)(x>=0(\.0)?|0<=x<=(65535|2147483647))\]$")
 # The options that all commands of these groups have are listed with the group.
 _SHARED_AMONG = ("pegel bench", "pegel mirror", "pegel rights", "pegel quotas")
 _APART = ("pegel bench profile",)
@@ -46,10 +54,13 @@ _COUNTERPARTS = {
 }
 # Click's notes on an option, such as its default and its range, follow its text.
 _NOTES = re.compile(r"\s*(\[(default: |[-\d.<=]*x[<>]|required).*\])?$")
+_REPEATED = re.compile(r"; may be repeated(?=\.)|\. May be repeated(?=\.)|; repeatable(?=\.)")
 # Fewer options than this are listed one by one, even if another command has the same.
 _OPTIONS_FOR_A_REFERENCE = 4
 # A shorter item is repeated, because that is quicker to read than a link is to follow.
 _WORDS_FOR_A_REFERENCE = 11
+# From this many on, even short items that one other command has too become a reference to it.
+_SHORT_OPTIONS_FOR_A_REFERENCE = 2
 
 
 @dataclass(frozen=True)
@@ -83,7 +94,7 @@ def document() -> str:
     blocks = [
         _HEAD,
         "## Conventions",
-        "\n".join(f"- {one}" for one in (_USUAL_MEANINGS, _PATTERN, _TIME)),
+        "\n".join(f"- {one}" for one in (_USUAL_MEANINGS, _RANGES, _PATTERN, _TIME)),
         "## Connection options",
         f"All commands take these options, except for {exceptions}.",
         "\n".join(one.item() for one in connection),
@@ -129,19 +140,19 @@ class _OptionLists:
             return
         elsewhere: dict[str, list[str]] = {}
         repeated: dict[str, list[str]] = {}
+        places = Counter(self._explained_at.get((one.usage, one.text)) for one in options)
         for option in options:
             if subject := _repeated_for(option, options):
                 repeated.setdefault(subject, []).append(option.flag)
                 continue
             first = self._explained_at.setdefault((option.usage, option.text), path)
-            if option.text in _USUAL:
-                elsewhere.setdefault("", []).append(f"`{option.flag}`")
-            elif option.text == _PREVIEW_BY_DEFAULT:
-                elsewhere.setdefault("", []).append(f"`{option.flag}` (the default)")
-            elif first == path or len(option.item().split()) < _WORDS_FOR_A_REFERENCE:
-                yield option.item()
+            is_short = len(option.item().split()) < _WORDS_FOR_A_REFERENCE
+            if mention := _usual_mention(option, options):
+                elsewhere.setdefault("", []).append(mention)
+            elif first == path or (is_short and places[first] < _SHORT_OPTIONS_FOR_A_REFERENCE):
+                yield _item_in(options, option)
             else:
-                notes = "" if option in self._listed[first] else inline(option.notes)
+                notes = inline(_changed_notes(option, self._listed[first]))
                 elsewhere.setdefault(first, []).append(f"`{option.flag}` {notes}".strip())
         for subject, flags in repeated.items():
             yield f"- Likewise for {subject}: {_code(flags)}."
@@ -151,19 +162,52 @@ class _OptionLists:
             yield f"- {', '.join(usual)}"
 
     def _model(self, options: list[_Option]) -> str:
-        """Find a listed command that has the same flags, mostly with the same text and default."""
+        """Find a listed command whose flags are all among these, and mostly unchanged."""
         if len(options) >= _OPTIONS_FOR_A_REFERENCE:
             for path, theirs in self._listed.items():
-                has_same_flags = {one.flag for one in theirs} == {one.flag for one in options}
-                if has_same_flags and 2 * sum(one in theirs for one in options) > len(options):
+                has_all_flags = {one.flag for one in theirs} <= {one.flag for one in options}
+                if has_all_flags and 2 * sum(one in theirs for one in options) > len(options):
                     return path
         return ""
 
     def _change(self, option: _Option, model: str) -> str:
         if all(one.text != option.text for one in self._listed[model]):
             return option.item()
-        has_default = "default" in option.notes
-        return f"- `{option.flag}`: {inline(option.notes) if has_default else 'no default'}"
+        notes = inline(_changed_notes(option, self._listed[model]))
+        return f"- `{option.flag}`: {notes if 'default' in notes else 'no default'}"
+
+
+def _usual_mention(option: _Option, options: list[_Option]) -> str:
+    """Name an option that the page's conventions explain, and return "" for any other."""
+    execute = next((one.text for one in options if one.flag == "--execute"), "")
+    if option.flag == "--execute" and (plain := _PLAIN_EXECUTE.fullmatch(execute)):
+        is_default = bool(plain["default"])
+    elif option.text == _PREVIEW_BY_DEFAULT:
+        is_default = True
+    elif option.text in _USUAL:
+        is_default = option.flag == "--dry-run" and "Without this" in execute
+    else:
+        return ""
+    return f"`{option.flag}` (the default)" if is_default else f"`{option.flag}`"
+
+
+def _changed_notes(option: _Option, earlier: list[_Option]) -> str:
+    """Return the notes if they differ from those of the earlier option, without an equal range."""
+    theirs = next(
+        one.notes for one in earlier if (one.flag, one.text) == (option.flag, option.text)
+    )
+    if option.notes == theirs:
+        return ""
+    default, separator, limits = option.notes.partition("; ")
+    return f"{default}]" if separator and theirs.endswith(limits) else option.notes
+
+
+def _item_in(options: list[_Option], option: _Option) -> str:
+    """An option with the text of an earlier one of its command refers to that one."""
+    first = next(one for one in options if one.text == option.text)
+    if first is option or not option.text:
+        return option.item()
+    return _Option(option.usage, f"As for `{first.flag}`.", option.notes).item()
 
 
 def _repeated_for(option: _Option, options: list[_Option]) -> str:
@@ -246,12 +290,13 @@ def _options(context: click.Context) -> list[_Option]:
     )
     found = []
     for usage, help_text in filter(None, records):
-        text = " ".join(help_text.replace(_TIME, "").split())
+        text = _REPEATED.sub(" (repeatable)", " ".join(help_text.replace(_TIME, "").split()))
         notes = _NOTES.search(text)
         assert notes is not None
         # The notes have the range.
         plain_usage = re.sub(r"(INTEGER|FLOAT) RANGE", r"\1", usage)
-        found.append(_Option(plain_usage, text[: notes.start()], notes[0].strip()))
+        telling = _PLAIN_RANGE.sub(lambda end: "]" if end[1] == "; " else "", notes[0].strip())
+        found.append(_Option(plain_usage, text[: notes.start()], telling))
     return found
 
 
