@@ -58,6 +58,32 @@ _BULLET = re.compile(r"\s- ")
 _FACADE_WORDS = re.compile(
     r",? without asyncio, from any thread|\s*Names, types and behaviour are those of ``[\w.]+``\."
 )
+# A guide has the same example as the docstring of each of these classes.
+_GUIDES = {
+    "pegel.Client": "python-client",
+    "pegel.Queue": "queues",
+    "Election": "locks",
+    "Lock": "locks",
+    "pegel.OpenTelemetry": "tracing",
+    "pegel.SchemaRegistry": "schema-registry",
+    "pegel.testing.LocalCluster": "local-clusters",
+}
+# Members that one part of Pegel offers to another. The page declares them, but omits their text.
+_PLUMBING = {
+    "ConsumerOptions": ("needs_classic", "server_assignor", "isolation_level"),
+    "ProducerOptions": ("required_acks", "is_idempotent", "codec"),
+    "Delivery": ("on_cancelled",),
+    "ManyDelivery": ("add", "extend", "tell", "find"),
+    "OAuthBearer": ("token",),
+    "OpenTelemetry": ("configure",),
+    "Deliveries": ("is_in_doubt", "may_still_come"),
+    "Kafka": (
+        *("missed", "is_broken", "arm", "taken_errors", "story", "close", "begun", "has_read"),
+        *("at", "begin_rebalance", "expel", "begin_late_jobs"),
+    ),
+}
+# A shorter list of errors is repeated, because that is quicker to read than a link is to follow.
+_WORDS_FOR_A_REFERENCE = 12
 _BLOCKS = {
     "__enter__": "`with`",
     "__iter__": "`for`",
@@ -149,6 +175,7 @@ class _Page:
         self._entries = {one.value: one for one in entries}
         self._member_owners: dict[object, _Entry] = {}
         self._long_signatures: dict[tuple[str, ...], str] = {}
+        self._long_errors: dict[str, str] = {}
 
     def describe(self, entry: _Entry, twin: _Entry | None) -> Iterator[str]:
         value = entry.value
@@ -160,6 +187,8 @@ class _Page:
         text = paragraphs(_FACADE_WORDS.sub("", _docstring(value)))
         if twin:
             text[1:] = map(_synchronous, paragraphs(_docstring(twin.value))[1:])
+        if guide := _GUIDES.get(entry.name):
+            text = [_without_example(one, guide) for one in text]
         named = _explained_names(text)
         types: dict[str, str] = {}
         bases = [self._entries[one] for one in value.__mro__[1:] if one in self._entries]
@@ -170,7 +199,9 @@ class _Page:
         elif "__init__" in entry.members:
             if is_dataclass(value) or issubclass(value, tuple):
                 named |= set(inspect.signature(value).parameters)
-            if inspect.signature(value).parameters:
+            if merged := _with_declarations(text, value):
+                text = merged
+            elif inspect.signature(value).parameters:
                 yield self._signature(entry.name, value.__name__, value)
         if bases and not issubclass(value, BaseException):
             yield f"A kind of {_link(bases[0].name)}."
@@ -191,8 +222,9 @@ class _Page:
         if issubclass(value, enum.Enum):
             yield f"Values: {_names(list(value.__members__))}."
             plain = [name for name in plain if name not in value.__members__]
-        if plain:
-            yield f"Attributes: {_names(plain)}."
+        described = set(re.findall(r"``(\w+)``", " ".join(text))) if not named else set()
+        if further := [name for name in plain if name not in described]:
+            yield f"{'Attributes' if further == plain else 'Other attributes'}: {_names(further)}."
         yield from self._members(entry, members, bases)
 
     def _members(
@@ -211,13 +243,16 @@ class _Page:
                 shared.setdefault(owner.name, []).append(name)
         for other, names in shared.items():
             yield f"The methods {_names(names)} are those of {_link(other)}."
+        if plumbing := {name: new.pop(name) for name in _PLUMBING.get(entry.value.__name__, ())}:
+            declared = (_declaration(name, member) for name, member in plumbing.items())
+            yield f"For Pegel's own use: {', '.join(declared)}."
         common = common_keywords([one for one in new.values() if inspect.isfunction(one)])
         if common:
             yield f"Every method also takes {_names(common)} as a keyword argument."
-        properties = {name: _function(one) for name, one in new.items() if not _is_method(one)}
+        properties = {name: one for name, one in new.items() if not _is_method(one)}
         if properties:
             yield "*Properties:*"
-            yield "\n".join(_property(name, getter) for name, getter in properties.items())
+            yield "\n".join(_property(name, member) for name, member in properties.items())
         for name, member in new.items():
             if name in properties:
                 continue
@@ -227,7 +262,17 @@ class _Page:
                 yield shown
             if name not in entry.members:
                 yield "Only with asyncio."
-            yield from paragraphs(function.__doc__)
+            yield from self._text(title, function)
+
+    def _text(self, title: str, function: Any) -> list[str]:
+        """A long list of errors that ends several docstrings is shown once."""
+        text = paragraphs(function.__doc__)
+        start = next((at for at, one in enumerate(text) if one.startswith("*Raises:*")), len(text))
+        errors = " ".join(text[start:])
+        if len(errors.split()) < _WORDS_FOR_A_REFERENCE:
+            return text
+        first = self._long_errors.setdefault(errors, title)
+        return text if first == title else [*text[:start], f"*Raises:* as {_link(first)}."]
 
     def _signature(self, title: str, name: str, function: Any, without: Iterable[str] = ()) -> str:
         """A signature that needs several lines is shown once."""
@@ -261,9 +306,16 @@ def _is_method(member: Any) -> bool:
     return inspect.isfunction(member) or isinstance(member, classmethod | staticmethod)
 
 
-def _property(name: str, getter: Any) -> str:
-    declaration = f"{name}: {getter.__annotations__.get('return', 'Any')}"
-    return f"- `{declaration}`: {' '.join(paragraphs(getter.__doc__))}".removesuffix(": ")
+def _declaration(name: str, member: Any) -> str:
+    function = _function(member)
+    if _is_method(member):
+        return signature(name, function)
+    return f"`{name}: {function.__annotations__.get('return', 'Any')}`"
+
+
+def _property(name: str, member: Any) -> str:
+    text = " ".join(paragraphs(_function(member).__doc__))
+    return f"- {_declaration(name, member)}: {text}".removesuffix(": ")
 
 
 def _link(title: str) -> str:
@@ -280,6 +332,30 @@ def _explained_names(blocks: list[str]) -> set[str]:
     section = "\n".join(blocks).partition("*Attributes:*")[2]
     items = re.findall(r"^(?:- | )([\w, ]+):", section, re.MULTILINE)
     return {name for item in items for name in item.split(", ")}
+
+
+def _without_example(paragraph: str, guide: str) -> str:
+    if paragraph.startswith("```"):
+        return f"[The guide](../guides/{guide}.md) has examples."
+    return paragraph.removesuffix(" An example:")
+
+
+def _with_declarations(text: list[str], cls: type) -> list[str] | None:
+    """Put each argument's type and default into the list that explains it, instead of a signature.
+
+    Return None unless the class takes only keyword arguments, and has such a list.
+    """
+    declarations = parameters(cls)
+    if declarations[:1] != ["*"] or "*Attributes:*" not in text:
+        return None
+    left = dict(zip(inspect.signature(cls).parameters, declarations[1:], strict=True))
+    at = text.index("*Attributes:*")
+    items = []
+    for item in text[at + 1].splitlines():
+        names, _, meaning = item.removeprefix("- ").partition(": ")
+        items.append(f"- {_names([left.pop(name) for name in names.split(', ')])}: {meaning}")
+    items += [f"- `{one}`" for one in left.values()]
+    return [*text[:at], "*Keyword arguments:*", "\n".join(items), *text[at + 2 :]]
 
 
 def _synchronous(paragraph: str) -> str:
