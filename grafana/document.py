@@ -38,7 +38,7 @@ in OpenMetrics. The nodes of `pegel up` do so on ports 9098 to 9100.
 The labels `cluster`, `job` and `instance` come from the scrape configuration.
 
 A metric whose name ends in `_total` is a counter. Any other is a gauge, unless it is marked as a
-histogram.
+histogram. Labels are in braces, unless a whole table has them.
 
 ## A node
 """
@@ -50,7 +50,6 @@ include them.
 
 A node with 1,000 replicas that leads a third of them exports 7,495 series: 470 kB, or
 33 kB compressed (responses are compressed only for other hosts).
-A response is written on a thread, in pieces, so that the event loop can run in between.
 """
 
 
@@ -68,8 +67,7 @@ COMPARED = Compared("1.9.0", 99, 15)
 _COMPARED = """\
 For a cluster with three brokers and two consumer groups, it exports every series that
 kafka_exporter {0.version} exports, with the same value: {0.series} series with {0.names} names.
-Only the metric for groups in ZooKeeper is missing. `lag_records`, lag in seconds, rates, the time
-to catch up and the `pegel_exporter_` metrics exist only here.
+Only the metric for groups in ZooKeeper is missing.
 `make tool NAME=check-monitoring` compares the two if `kafka_exporter` is installed."""
 
 # Labels that grow with what a node hosts, and how many of their combinations are shown.
@@ -118,23 +116,23 @@ def _code(names: Iterable[str]) -> str:
     return ", ".join(f"`{name}`" for name in names)
 
 
+def _series(name: str, labels: Sequence[str]) -> str:
+    return f"`{name}{{{', '.join(labels)}}}`" if labels else f"`{name}`"
+
+
 def _table(rows: Sequence[Metric]) -> list[str]:
     """Labels that all of these metrics have are named once."""
     common = [label for label in rows[0].labels if all(label in row.labels for row in rows)]
-    has_labels = any(len(row.labels) > len(common) for row in rows)
     lines = []
     if common:
         lines += [f"These are labelled by {_code(common)}.", ""]
-    title = "further labels" if common else "labels"
-    lines.append(f"| metric | {title} | meaning |" if has_labels else "| metric | meaning |")
-    lines.append("|---|---|---|" if has_labels else "|---|---|")
+    lines += ["| metric | meaning |", "|---|---|"]
     for row in rows:
         assert row.name.endswith("_total") == (row.kind == "counter"), row.name
-        cells = [f"`{row.name}` (histogram)" if row.kind == HISTOGRAM else f"`{row.name}`"]
-        if has_labels:
-            cells.append(_code(label for label in row.labels if label not in common))
-        cells.append(row.help.replace("|", "\\|"))
-        lines.append(f"| {' | '.join(cells)} |")
+        name = _series(row.name, [label for label in row.labels if label not in common])
+        kind = " (histogram)" if row.kind == HISTOGRAM else ""
+        meaning = row.help.replace("|", "\\|")
+        lines.append(f"| {name}{kind} | {meaning} |")
     return lines
 
 
@@ -187,16 +185,16 @@ def _recorded() -> list[str]:
         for rule in group["rules"]:
             kept = re.search(r"by \((.*?)\)", rule["expr"])
             labels = kept[1].split(", ") if kept else ["instance"]
-            told = ", ".join(f"`{one}`" for one in labels if one not in {"cluster", "job", "le"})
-            rows.append(f"| `{rule['record']}` | {told} | {meanings[rule['record']]} |")
+            told = [one for one in labels if one not in {"cluster", "job", "le"}]
+            rows.append(f"| {_series(rule['record'], told)} | {meanings[rule['record']]} |")
     return [
         "## Recorded series",
         "",
         "Prometheus computes these from the nodes' metrics, with Pegel's recording rules. All have",
         "the labels `cluster` and `job`. A name that ends in `5m` covers five minutes.",
         "",
-        "| series | labels | meaning |",
-        "|---|---|---|",
+        "| series | meaning |",
+        "|---|---|",
         *rows,
     ]
 
@@ -205,14 +203,14 @@ def document() -> str:
     """The page as Markdown."""
     lines = [_HEAD, _tables(BROKER), *_runtime(), "### Labels", ""]
     lines += [
-        "Clients choose the names of topics and groups, and their own ids. There are no",
-        "series for each partition of a group.",
+        "There are no series for each partition of a group.",
         "",
         "| label | values | maximum number |",
         "|---|---|---|",
     ]
     for (text, bound), names in groupby(LABELS, key=LABELS.__getitem__):
-        lines.append(f"| {_code(names)} | {text} | {bound:,} |")
+        values = text.removesuffix(f", at most {bound:,}")
+        lines.append(f"| {_code(names)} | {values} | {bound:,} |")
     lines += ["", *_cost(), "", *_recorded()]
     lines += [
         "",
