@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Iterable, Iterator
 
@@ -10,6 +11,8 @@ from pegel_controller.config.group_keys import GROUP_CONFIGS
 from pegel_controller.config.keys import ConfigKey, Effect
 from pegel_controller.config.kinds import INT_MAX, LONG_MAX, ConfigType
 from pegel_controller.config.topic_keys import TOPIC_CONFIGS
+
+_INTERNAL_TOPIC = re.compile(r"\b__\w+")
 
 _HEAD = """\
 # Settings
@@ -33,29 +36,25 @@ take effect at once. Kafka's
 `kafka-configs.sh` and [`admin.alter_config`](python-api.md#adminalter_config) work too.
 
 A node also starts with a `server.properties` written for Apache Kafka. If the file asks for
-anything that Pegel does not support, the node does not start, and reports all such settings
-together.
+anything that Pegel does not support, the node names those settings and stops.
 
 To change a log level, run `pegel cluster configs ID --loggers --set pegel.broker=DEBUG`.
 
 ## How values are read
 
-As in Kafka: spaces around a value are ignored, `true` and `false` are case-insensitive, numbers
-consist of an optional sign and digits (`1_000` and `0x10` are rejected), and list items are
-separated by commas. Setting names must match exactly.
+Values are read as in Kafka: `true` and `false` are case-insensitive, numbers are decimal (`1_000`
+and `0x10` are rejected), and list items are separated by commas.
 
 ## Supported, idle and fixed settings
 
-- **Supported** settings are in the tables below.
 - **Idle** settings tune a part of Kafka that does not exist here. They are accepted and shown but
-  have no effect. The log says so once, when the node starts or the setting is changed.
+  have no effect. The log says so.
 - **Fixed** settings choose between alternatives of which Pegel has only one. That value is
   accepted, and any other is rejected with the reason.
 
 If neither Pegel nor Kafka knows a setting, it can still be set with 2 and 3: it is stored, but its
-value is never shown. Kafka does the same, because plug-ins may read such settings. But a name that
-is very close to a known one is refused. In a properties file, all unknown settings are rejected,
-because most are typos.
+value is never shown. That is as in Kafka, except that a name very close to a known one is refused.
+In a properties file, all unknown settings are rejected, because most are typos.
 """
 
 _TOPICS = """
@@ -182,6 +181,15 @@ def _group_limits() -> list[tuple[ConfigKey, ConfigKey]]:
     return pairs
 
 
+def _meaning(key: ConfigKey, explained: dict[str, str]) -> str:
+    """Refer to an earlier setting whose text differs only in the internal topic that it names."""
+    topic = _INTERNAL_TOPIC.search(key.doc)
+    if topic is None:
+        return key.doc
+    first = explained.setdefault(key.doc.replace(topic[0], ""), key.name)
+    return key.doc if first == key.name else f"Like {_code(first)}, for {topic[0]}."
+
+
 def _lines() -> Iterator[str]:
     yield _HEAD
     for head, table in ((_TOPICS, TOPIC_CONFIGS), (_GROUPS, GROUP_CONFIGS)):
@@ -195,9 +203,10 @@ def _lines() -> Iterator[str]:
         yield _row(*(f"{_code(key.name)}: {_shown(key)} ({_range(key)})" for key in pair))
     yield _BROKERS
     defaults = {key.broker_synonym for key in (*TOPIC_CONFIGS.values(), *GROUP_CONFIGS.values())}
+    explained: dict[str, str] = {}
     for key in _named(BROKER_CONFIGS.values(), Effect.WORKS):
         if key.name not in defaults and not any(key in pair for pair in limits):
-            yield _row(_code(key.name), _range(key), _shown(key), key.doc)
+            yield _row(_code(key.name), _range(key), _shown(key), _meaning(key, explained))
     every = [*TOPIC_CONFIGS.values(), *BROKER_CONFIGS.values()]
     yield _FIXED
     for why, keys in _reasons(_named(every, Effect.FIXED)).items():
