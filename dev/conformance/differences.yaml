@@ -39,8 +39,7 @@ Feature levels:
   group: missing
   text: >-
     `kafka-features` can change only `transaction.version`, `group.version`, `share.version` and Pegel's own `state.version` and `replication.version`,
-    which a cluster also raises automatically once all of its nodes support them. The others are fixed in each release; nodes of neighbouring releases work
-    together automatically.
+    which a cluster also raises automatically once all of its nodes support them. The others are fixed in each release.
   where:
     "*": ["*: supported_features*", "*: finalized_features*"]
 
@@ -78,8 +77,7 @@ Settings of missing parts:
 Settings that need a restart:
   group: missing
   text: >-
-    Kafka can change `sasl.enabled.mechanisms` and the location of certificates while a broker runs. In Pegel,
-    they need a restart. To renew a certificate, replace its file.
+    Kafka can change `sasl.enabled.mechanisms` and the location of certificates while a broker runs. Pegel needs a restart.
   where:
     "settings/Each setting of brokers/ssl.*": ["*.read_only"]
     "settings/Each setting of brokers/sasl.enabled.mechanisms": ["*"]
@@ -94,8 +92,7 @@ Admin requests to controllers:
 Client metrics:
   group: missing
   text: >-
-    Brokers do not collect the metrics of clients (KIP-714). Clients work as usual and push nothing, and
-    `kafka-client-metrics` cannot create a subscription.
+    Brokers do not collect the metrics of clients (KIP-714). So `kafka-client-metrics` cannot create a subscription.
   where: {}
 
 Tiered storage:
@@ -158,7 +155,7 @@ Writes without a controller:
 Followers fetch more at once:
   group: otherwise
   text: >-
-    `replica.fetch.max.bytes` is 4 MiB, not 1, so a follower needs fewer requests to keep up.
+    `replica.fetch.max.bytes` is 4 MiB, not 1.
   where:
     "settings/DescribeConfigs/all of a broker": ["*.replica.fetch.max.bytes.value"]
 
@@ -174,7 +171,7 @@ A former leader without a rack keeps no waiting consumers:
   group: otherwise
   text: >-
     It serves the committed records that it has, and answers a fetch that would wait for more with
-    NOT_LEADER_OR_FOLLOWER, so that a consumer that has missed the leader change moves to the new leader. A consumer that names a rack may stay.
+    NOT_LEADER_OR_FOLLOWER, so that the consumer finds the new leader. A consumer that names a rack may stay.
   where: {}
 
 The request versions of Kafka 3.9 and of Kafka 4:
@@ -253,9 +250,8 @@ Share groups:
 Share sessions:
   group: rare
   text: >-
-    A share session belongs to its connection. A member that continues on another connection has to begin a new
-    session. The records that it received in the old one are then released at once; in Kafka, they stay locked
-    until the lock expires.
+    A share session belongs to its connection. If a member continues on another connection, it begins a new session, and its
+    records are released at once. In Kafka, they stay locked until the lock expires.
   where:
     "share_groups/ShareFetch/on another connection": ["*"]
 
@@ -289,8 +285,7 @@ Offsets beyond a lost end:
 Complete lists:
   group: otherwise
   text: >-
-    ListGroups and ListTransactions omit, without an error, what no broker coordinates at that moment. On request, Pegel
-    names the omitted partitions in tagged fields, so that its own client can wait for a coordinator that is moving.
+    ListGroups and ListTransactions omit, without an error, what no broker coordinates at that moment. Pegel's own client learns of such omissions through tagged fields.
   where: {}
 
 Large patterns:
@@ -328,7 +323,7 @@ Settings that need no restart:
   group: otherwise
   text: >-
     `connections.max.idle.ms`, `group.initial.rebalance.delay.ms` and `offset.metadata.max.bytes` can be changed while
-    brokers run. Kafka has to be restarted for that.
+    brokers run.
   where: {}
 
 Topics get three replicas and a minimum of two:
@@ -350,8 +345,8 @@ Topics are ready when the response arrives:
   group: otherwise
   text: >-
     When a request creates a topic automatically, Kafka answers the first request with an error, and the client
-    retries. Pegel creates the topic, waits until every live broker knows it, and returns its leaders.
-    CreateTopics and changes of settings also wait for every live broker. This can hide a failure: a program that uses a
+    retries. Pegel waits until every live broker knows the topic, as it does for CreateTopics and changes of
+    settings. So a program that uses a
     new topic without retrying works here, and may fail on Kafka. To find out, run its tests with
     [`--kafka-version`](../guides/pytest.md#options).
   where:
@@ -385,7 +380,7 @@ Duplicates in a request:
   group: rare
   text: >-
     They are processed and answered once, except in Produce and Fetch, which answer each. Contradictory
-    duplicates, such as two reassignments of one partition or two credentials for one user, are rejected.
+    duplicates are rejected.
   where:
     "groups/DescribeGroups/that are not there": ["*"]
     "records/Produce/to one topic twice": ["Produce: *"]
@@ -400,8 +395,7 @@ Duplicates in a request:
 Elections without effect:
   group: rare
   text: >-
-    The response to an election of all preferred leaders contains only partitions whose leader changed, and only
-    topics with such partitions.
+    The response to an election of all preferred leaders contains only partitions whose leader changed.
   where:
     "topics/ElectLeaders/of all": ["*replica_election_results*"]
 
@@ -431,7 +425,7 @@ Voters without a directory id:
   group: rare
   text: >-
     AddRaftVoter and RemoveRaftVoter may leave out the id of the controller's directory, which Kafka
-    rejects. Then they mean the directory that this controller uses.
+    rejects. They then mean that controller's present directory.
   where:
     "cluster/AddRaftVoter/one that is there": ["*error_code"]
     "cluster/RemoveRaftVoter/*": ["*error_code"]
@@ -439,9 +433,8 @@ Voters without a directory id:
 Unregistering a controller:
   group: rare
   text: >-
-    The cluster knows a controller only as a voter, and forgets it when it is removed from the quorum. So
-    UnregisterController is rejected for every voter, and succeeds for any other id. Kafka keeps registrations apart from
-    votes, and returns CONTROLLER_ID_NOT_REGISTERED if there is none.
+    UnregisterController is rejected for every voter, and succeeds for any other id, because Pegel knows
+    controllers only as voters. Kafka returns CONTROLLER_ID_NOT_REGISTERED for an unknown id.
   where:
     "cluster/UnregisterController/one that is not there": ["*"]
 
@@ -455,7 +448,7 @@ Two batches for one partition in a Produce request:
 The response to a failed Fetch:
   group: rare
   text: >-
-    It always contains the partition's offsets and leader, which Pegel's followers use to continue. In Kafka, it
+    It always contains the partition's offsets and leader. In Kafka, it
     contains neither.
   where:
     "records/Fetch/beyond the end": ["Fetch: *"]
@@ -480,16 +473,14 @@ Settings of another broker:
 Leader epochs after a reassignment:
   group: rare
   text: >-
-    If a reassignment removes the leader, the leader epoch grows by two: once when the leader hands over, and once when
-    its replica is removed. Kafka does both in one step.
+    If a reassignment removes the leader, the leader epoch grows by two, and in Kafka by one.
   where:
     "replicas/Moves/*": ["Metadata v12: *.leader_epoch"]
 
 Leader epochs without a leader:
   group: rare
   text: >-
-    If a partition has no leader, the response to Produce does not contain the leader epoch. Clients use it only
-    together with a leader.
+    If a partition has no leader, the response to Produce does not contain the leader epoch.
   where:
     "replicas/Deaths/of the only replica": ["Produce: *.current_leader (missing)"]
 
@@ -506,8 +497,7 @@ Unusual invalid batches:
   group: rare
   text: >-
     They are rejected as in Kafka, but sometimes with another error code. Pegel corrects a base offset other
-    than 0 and attributes that only brokers may set, because some programs pass on batches just as they read
-    them.
+    than 0 and attributes that only brokers may set, because some programs pass batches on unchanged.
   where:
     "records/Produce/an offset of its own": ["*"]
     "records/Produce/old formats": ["Produce: *error_code"]
@@ -523,8 +513,7 @@ Unusual invalid batches:
 Records that consumers cannot read:
   group: rare
   text: >-
-    Pegel rejects them with INVALID_RECORD. Kafka stores a few kinds, at which some consumers then stop: a
-    compressed record with a wrong length, a length below -1, and an offset outside its batch.
+    Pegel rejects them with INVALID_RECORD. Kafka stores a few kinds, at which some consumers then stop.
   where:
     "records/Produce/after many good ones, records that consumers cannot read": ["Produce: *"]
 
@@ -565,7 +554,7 @@ Batches behind one that was rejected:
 Transactions that time out together:
   group: rare
   text: >-
-    Their markers are written in any order. The same is true of Kafka.
+    Their markers are written in any order, as in Kafka.
   where: {}
 
 Transactions that cannot end:
@@ -601,8 +590,7 @@ Writes to a partition that is not in the transaction:
   group: rare
   text: >-
     They are rejected with TRANSACTION_ABORTABLE, or with INVALID_TXN_STATE if the client is too old to know
-    that code. Kafka may return either code to any client, because it uses the request version of whichever
-    client asked first at that moment.
+    that code. Kafka may return either code to any client.
   where: {}
 
 Transactions whose first records were deleted:
@@ -623,9 +611,8 @@ The first rebalance of a group:
 Groups that have lost their last offset:
   group: rare
   text: >-
-    A group without members disappears with its last offset when offsets expire, or when another broker becomes
-    its coordinator. In Kafka, the new coordinator still knows the group if the log has not been compacted
-    since.
+    Such a group without members disappears when offsets expire, or when its coordinator changes. In Kafka,
+    the new coordinator may still know it.
   where: {}
 
 The leader epoch of a log without records:
