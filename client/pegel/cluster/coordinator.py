@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from enum import IntEnum
 from functools import partial
 from operator import attrgetter
@@ -61,6 +61,7 @@ class Coordinator:
         needs: the operation on the group (or id) to name in the error if access is denied.
 
     Attributes:
+        known: the broker that was the coordinator last, unless it has failed since.
         was_asked: whether some coordinator may have received a request.
     """
 
@@ -75,7 +76,7 @@ class Coordinator:
         self._cluster, self.name, self.purpose, self._kind = cluster, name, purpose, kind
         self.needs = needs
         self._what = f"{_WORDS[kind]} {name!r}"
-        self._known: Endpoint | None = None
+        self.known: Endpoint | None = None
         self.was_asked = False
 
     async def find(self, *, timeout: float) -> Endpoint:
@@ -94,8 +95,8 @@ class Coordinator:
         return Endpoint(found.node_id, found.host, found.port)
 
     def connection(self) -> Connection | None:
-        """Return the open connection to the broker that was the coordinator last, if any."""
-        known = self._known
+        """Return the open connection to ``known``, if there is one."""
+        known = self.known
         return None if known is None else self._cluster.pool.ready(known, self.purpose)
 
     async def ask(
@@ -138,13 +139,13 @@ class Coordinator:
                 )
             asked_at: float | None = None
             try:
-                if self._known is None:
-                    self._known = await self.find(timeout=left)
+                if self.known is None:
+                    self.known = await self.find(timeout=left)
                 asked_at = clock.monotonic()
                 self.was_asked = True
                 message = request if again is None or not attempts else again
                 response = await self._ask_known(
-                    self._known, message, response_type, left + wait, newest
+                    self.known, message, response_type, left + wait, newest
                 )
                 if not (number := error_of(response)):
                     return response
@@ -152,16 +153,16 @@ class Coordinator:
                 if code not in _MOVED and code not in _LATER and not (every and code.retriable):
                     return response
                 busy = busy + 1 if code is ErrorCode.CONCURRENT_TRANSACTIONS else 0
-                last = broker_error(number, f"{self._what} at {self._known}")
+                last = broker_error(number, f"{self._what} at {self.known}")
                 if code in _MOVED:
-                    self._known = None
+                    self.known = None
             except PegelError as error:
                 if not error.retriable:
                     raise
                 if is_better_reason(error, last, left=left, timeout=timeout):
                     last = error
                 if not isinstance(error, BrokerError):
-                    self._known = None
+                    self.known = None
             if asked_at is not None:  # the wait for a dead coordinator does not count
                 deadline += min(wait, clock.monotonic() - asked_at)
             pause = min(deadline - clock.monotonic(), self._cluster.retry_pause(attempts))
@@ -179,22 +180,34 @@ class Coordinator:
     ) -> M:
         """Wait for the response as long as this broker is still the coordinator."""
         pool = self._cluster.pool
-        patience = max(_DOUBT, _DOUBT_ROUND_TRIPS * self._cluster.metadata.round_trip)
         pool.check_loop()
         if (connection := pool.ready(endpoint, self.purpose)) is None:
+            patience = self._patience()
             connecting = pool.reach(endpoint, self.purpose, timeout=timeout)
             doubt = partial(self._doubt, endpoint, patience)
             connection, timeout = await unless(connecting, doubt, patience)
-        # From here on, closing the connection ends the wait. That takes only a timer, which matters
-        # to a program that commits after each record.
+        response = ask(connection, request, response_type, timeout=timeout, max_version=newest)
+        return await self.watching(endpoint, response)
+
+    def _patience(self) -> float:
+        return max(_DOUBT, _DOUBT_ROUND_TRIPS * self._cluster.metadata.round_trip)
+
+    async def watching(self, endpoint: Endpoint, response: Awaitable[M], waited: float = 0.0) -> M:
+        """Wait for a response, unless another broker turns out to be the coordinator.
+
+        Closing the connection then ends the wait, so a prompt response costs only a timer.
+
+        Args:
+            waited: seconds since the request was sent.
+        """
+        patience = self._patience()
         doubts: list[asyncio.Task[RequestTimeoutError]] = []
         timer = asyncio.get_running_loop().call_later(
-            patience, lambda: doubts.append(asyncio.create_task(self._watch(endpoint, patience)))
+            max(0.0, patience - waited),
+            lambda: doubts.append(asyncio.create_task(self._watch(endpoint, patience))),
         )
         try:
-            return await ask(
-                connection, request, response_type, timeout=timeout, max_version=newest
-            )
+            return await response
         except ConnectionFailedError:
             if doubts and doubts[0].done() and not doubts[0].cancelled():
                 raise doubts[0].result() from None

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from datetime import datetime
 from functools import partial
 from types import TracebackType
@@ -331,10 +332,11 @@ class Consumer(Generic[K, V]):
         began, timer = loop.time(), loop.call_later(BRIEFLY, _complete, ended)
         try:
             await ended
+            if not quick.is_confirmed:
+                await self._finish_commit(quick, wait, loop.time() - began)
         finally:
             timer.cancel()
             quick.end()
-        await self._finish_commit(quick, offsets is None, wait - (loop.time() - began))
 
     def _to_commit(
         self, running: RunningConsumer[K, V], offsets: Offsets | None
@@ -365,7 +367,7 @@ class Consumer(Generic[K, V]):
         if (
             running is not None
             and (group := running.group) is not None
-            and wait > 2 * BRIEFLY
+            and wait > BRIEFLY
             and self._keep is commit_offsets
             and not (self._lifecycle.is_closed or group.is_in_hook or running.results.have_failed())
             and self._cluster.outbox.is_idle
@@ -377,14 +379,11 @@ class Consumer(Generic[K, V]):
         self._commits_quickly = quick is not None
         return quick
 
-    async def _finish_commit(self, quick: QuickCommit, are_positions: bool, wait: float) -> None:
-        """Make an ordinary commit, unless the coordinator has confirmed the quick one."""
-        quick.end()
-        if not quick.is_confirmed:
-            try:
-                await self._commit(quick.chosen, are_positions, wait)
-            finally:
-                quick.withdraw()
+    async def _finish_commit(self, quick: QuickCommit, wait: float, waited: float) -> None:
+        assert self._running is not None
+        assert self._running.group is not None
+        with _for_good():
+            await self._running.group.offsets.finish(quick, wait, waited)
 
     async def _commit(
         self, chosen: Mapping[TopicPartition, CommittedOffset], are_positions: bool, wait: float
@@ -402,13 +401,10 @@ class Consumer(Generic[K, V]):
                 raise failure
         # Without members, a group's offsets expire unless they are repeated.
         moved_only = are_positions and isinstance(group, GroupSession)
-        try:
+        with _for_good():
             await group.offsets.commit(
                 chosen, wait, in_hook=group.is_in_hook, moved_only=moved_only
             )
-        except CommitFailedError as error:
-            error.retriable = False  # by then, a partition may have a new owner
-            raise
         self._progress.committed(chosen)
 
     async def committed(
@@ -419,7 +415,8 @@ class Consumer(Generic[K, V]):
         Partitions without a committed offset are omitted.
 
         Raises:
-            ValueError: no group. PegelError: the coordinator cannot be reached or refuses.
+            ValueError: no group. TopicNotFoundError: no such topic.
+            PegelError: the coordinator cannot be reached or refuses.
         """
         group = (await self._started_or_leaving(timeout)).group
         if group is None:
@@ -429,7 +426,10 @@ class Consumer(Generic[K, V]):
             )
         wait = self._lifecycle.timeout(timeout)
         chosen = [as_partition(p) for p in partitions] or await self._assigned(wait)
-        return await group.offsets.committed(chosen, wait)
+        found = await group.offsets.committed(chosen, wait)
+        for topic in {tp.topic: None for tp in chosen if partitions and tp not in found}:
+            await self._cluster.metadata.topic(topic, timeout=wait)  # a typo is no empty answer
+        return found
 
     # -- positions
 
@@ -456,7 +456,10 @@ class Consumer(Generic[K, V]):
         await self._seek_to_time(EARLIEST, partitions)
 
     async def seek_to_end(self, *partitions: TopicPartition | tuple[str, int]) -> None:
-        """Read only what is written to these partitions (default: all) from now on."""
+        """Read only what is written to these partitions (default: all) from now on.
+
+        With ``read_committed``, an open transaction moves the start back to its first record.
+        """
         await self._seek_to_time(LATEST, partitions)
 
     async def seek_to_time(
@@ -820,6 +823,16 @@ async def _deliver(results: Results, timeout: float) -> float:
             f"nothing was committed, because earlier sends were not acknowledged in {span(timeout)}"
         ) from None
     return max(0.0, ends - asyncio.get_running_loop().time())
+
+
+@contextmanager
+def _for_good() -> Iterator[None]:
+    """A program must not repeat a refused commit: by then, a partition may have a new owner."""
+    try:
+        yield
+    except CommitFailedError as error:
+        error.retriable = False
+        raise
 
 
 def _complete(future: asyncio.Future[None]) -> None:

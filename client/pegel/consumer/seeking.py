@@ -88,7 +88,9 @@ class Seeker:
             self._cluster,
             dict.fromkeys(partitions, time),
             timeout=self._lifecycle.request_timeout,
-            isolation_level=self._isolation_level,
+            # An open transaction must not hide a time. But a reader that skips to the end would get
+            # only the rest of that transaction.
+            isolation_level=self._isolation_level if time == LATEST else 0,
         )
 
     async def ends(self, partitions: Sequence[TopicPartition]) -> dict[TopicPartition, int]:

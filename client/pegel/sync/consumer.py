@@ -267,7 +267,8 @@ class Consumer(Generic[K, V]):
         Partitions without a committed offset are omitted.
 
         Raises:
-            ValueError: no group. PegelError: the coordinator cannot be reached or refuses.
+            ValueError: no group. TopicNotFoundError: no such topic.
+            PegelError: the coordinator cannot be reached or refuses.
         """
         return self._portal.call(self._inner.committed(*partitions, timeout=timeout))
 
@@ -288,7 +289,10 @@ class Consumer(Generic[K, V]):
         return self._portal.call(self._inner.seek_to_beginning(*partitions))
 
     def seek_to_end(self, *partitions: TopicPartition | tuple[str, int]) -> None:
-        """Read only what is written to these partitions (default: all) from now on."""
+        """Read only what is written to these partitions (default: all) from now on.
+
+        With ``read_committed``, an open transaction moves the start back to its first record.
+        """
         return self._portal.call(self._inner.seek_to_end(*partitions))
 
     def seek_to_time(

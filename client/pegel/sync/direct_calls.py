@@ -100,7 +100,7 @@ class DirectSend:
         self._has_task = True
         if self._errors:
             raise self._errors.pop()
-        if self._batch is None:
+        if self._batch is None:  # the record has only been passed to this thread so far
             return await self._find_producer()._send(self._record, timeout, timeout)
         ends = None if left is None else asyncio.get_running_loop().time() + left
         return await acknowledged(self._sender, self._batch, self._index, ends, timeout)
@@ -163,8 +163,7 @@ class DirectCommit:
         if self._quick is None:
             await self._consumer.commit(self._offsets, timeout=self._timeout)
         else:
-            are_positions = self._offsets is None
-            await self._consumer._finish_commit(self._quick, are_positions, self._wait - waited)
+            await self._consumer._finish_commit(self._quick, self._wait, waited)
 
     def _end(self) -> None:
         if self._quick is not None:

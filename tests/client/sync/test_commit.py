@@ -97,7 +97,7 @@ def test_a_failed_attempt_is_repeated(interface, commit, fault):
 
 
 @both
-def test_a_slow_attempt_is_followed_by_an_ordinary_commit(interface, monkeypatch):
+def test_a_slow_commit_is_not_sent_again(interface, monkeypatch):
     with committing(interface, "batch") as (cluster, _, consumer):
         for module in (consumer_module, direct_calls):
             monkeypatch.setattr(module, "BRIEFLY", 0.0)
@@ -105,6 +105,7 @@ def test_a_slow_attempt_is_followed_by_an_ordinary_commit(interface, monkeypatch
             next(consumer)
             consumer.commit()
             assert stored(cluster) == offset
+        assert len(cluster.requests(OffsetCommitRequest)) == 9
 
 
 @both

@@ -241,7 +241,7 @@ class GroupOffsets:
 
     def _start_commit(
         self, offsets: Mapping[TopicPartition, CommittedOffset]
-    ) -> asyncio.Task[None]:
+    ) -> asyncio.Task[object]:
         known = not_deleted(self._cluster.metadata, offsets)
         timeout = self._cluster.options.request_timeout
         work = self._send_owned(known, timeout, self._subscription.topic_ids)
@@ -249,7 +249,8 @@ class GroupOffsets:
 
     async def _send_owned(
         self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, ids: TopicIds
-    ) -> None:
+    ) -> Mapping[TopicPartition, CommittedOffset]:
+        """Commit, and return the offsets that were not left out. Raises PegelError."""
         revoked = self._subscription.revoked
         metadata = self._cluster.metadata
         owned = {
@@ -257,7 +258,7 @@ class GroupOffsets:
             for tp, offset in offsets.items()
             if tp not in revoked and not is_deleted(metadata.view, ids, tp.topic)
         }
-        await commit_unless_deleted(metadata, self._send, owned, timeout, ids)
+        return await commit_unless_deleted(metadata, self._send, owned, timeout, ids)
 
     # -- the program's commits
 
@@ -290,14 +291,13 @@ class GroupOffsets:
                 self._forget_waiting(offsets)
                 changes = self._stored.changes
                 send = self._send_with_starts if self._unsaved_starts else self._send_owned
-                await send(offsets, left, ids)
+                stored = await send(offsets, left, ids)
         except BaseException as error:
             self._stored.forget(offsets)
-            if self._auto is not None and _is_late(error):
-                self._auto.is_overdue = True
+            self._on_failed(error)
             raise
         if not self._uses_transactions:  # a transaction's offsets take effect at an unknown time
-            self._stored.on_committed(offsets, changes)
+            self._stored.on_committed(stored, changes)
 
     def commit_quickly(
         self,
@@ -309,8 +309,8 @@ class GroupOffsets:
     ) -> QuickCommit | None:
         """Begin what ``commit`` would do, if that is to continue the last commit of one partition.
 
-        That commit has passed the checks for outdated offsets and for deleted topics, and has
-        replaced the waiting ones. Whatever could change these results ends in ``_stored.forget``.
+        That commit was not outdated, and has replaced the waiting ones. Whatever could change that
+        ends in ``_stored.forget``.
         """
         self._fetcher.deletions.check()
         moved = self._stored.moved(offsets) if moved_only else offsets
@@ -318,9 +318,34 @@ class GroupOffsets:
         if len(moved) != 1 or self._unsaved_starts or self._uses_transactions:
             return None
         (tp,) = moved
-        if tp in subscription.revoked or tp in self._recreated:
+        exists = tp.topic in self._cluster.metadata.view.topics
+        if not exists or tp in subscription.revoked or tp in self._recreated:
             return None
         return self._quick.send(offsets, moved, who, subscription.topic_ids, wake)
+
+    async def finish(self, quick: QuickCommit, timeout: float, waited: float) -> None:
+        """Go on with a quick commit that is slow or has failed, as ``commit`` would.
+
+        Args:
+            waited: the seconds of ``timeout`` that have passed.
+        """
+        now = asyncio.get_running_loop().time
+        ends = now() + timeout - waited
+        try:
+            await quick.wait(timeout, waited)
+            if not quick.is_confirmed:
+                current = self._without_outdated(quick.sent)
+                quick.confirm(await self._send_owned(current, ends - now(), quick.ids))
+        except PegelError as error:
+            self._on_failed(error)
+            raise
+        finally:
+            quick.end()
+
+    def _on_failed(self, error: BaseException) -> None:
+        """A commit of the program has failed. If it has timed out, closing waits less."""
+        if self._auto is not None and isinstance(error, PegelError):
+            self._auto.is_overdue |= error.retriable or error.code is ErrorCode.REQUEST_TIMED_OUT
 
     def _without_outdated(
         self, offsets: Mapping[TopicPartition, CommittedOffset]
@@ -365,10 +390,11 @@ class GroupOffsets:
 
     async def _send_with_starts(
         self, offsets: Mapping[TopicPartition, CommittedOffset], timeout: float, ids: TopicIds
-    ) -> None:
+    ) -> Mapping[TopicPartition, CommittedOffset]:
         starts = not_deleted(self._cluster.metadata, self._unsaved_starts)
-        await self._send_owned({**starts, **offsets}, timeout, ids)
+        stored = await self._send_owned({**starts, **offsets}, timeout, ids)
         self._forget_waiting(starts)
+        return stored
 
     def begin_transaction(self) -> None:
         """From now on, only transactions commit the records that the program gets."""
@@ -522,12 +548,6 @@ class GroupOffsets:
 
 # Creates the ``GroupOffsets`` of a consumer, given its coordinator and its way to commit.
 NewOffsets = Callable[[Coordinator, SendCommit], GroupOffsets]
-
-
-def _is_late(error: BaseException) -> bool:
-    return isinstance(error, PegelError) and (
-        error.retriable or error.code is ErrorCode.REQUEST_TIMED_OUT
-    )
 
 
 def _no_offset(group: str, tp: TopicPartition) -> NoOffsetError:

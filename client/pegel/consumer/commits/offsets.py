@@ -44,6 +44,10 @@ _FENCED = {
     ErrorCode.REBALANCE_IN_PROGRESS,
     ErrorCode.STALE_MEMBER_EPOCH,
 }
+_REBALANCING = (
+    "the group is rebalancing; read on, because a later commit includes these records unless "
+    "another member gets their partition and reads them again"
+)
 _RETRY_PAUSE = 0.1
 # Seconds between automatic commits: one takes as long as reading a thousand records.
 _COMMIT_GAP = 0.02
@@ -214,9 +218,14 @@ def check_commit(
         # The group was deleted while this member was away. Before version 9, brokers say this:
         code = ErrorCode.ILLEGAL_GENERATION
     if code in _FENCED:
+        why = (
+            f"{code.message} Records read since the last commit will be read again, maybe by "
+            "another member"
+        )
+        if code is ErrorCode.REBALANCE_IN_PROGRESS:
+            why = _REBALANCING
         raise CommitFailedError(
-            f"the commit for group {group!r} was refused: {code.message} Records read since the "
-            "last commit will be read again, maybe by another member",
+            f"the commit for group {group!r} was refused: {why}",
             code,
             retriable=code is ErrorCode.REBALANCE_IN_PROGRESS,
         )
@@ -286,7 +295,7 @@ class _Turn(asyncio.Lock):
     _locked: bool
 
     def take_if_free(self) -> bool:
-        """Like ``acquire`` if that needs no wait; otherwise return False."""
+        """Like ``acquire``, but False instead of a wait. asyncio has no such plain function."""
         if self.users:
             return False
         self.users, self._locked = 1, True
@@ -319,7 +328,7 @@ class AutoCommit:
 
     def __init__(
         self,
-        commit: Callable[[Mapping[TopicPartition, CommittedOffset]], asyncio.Task[None]],
+        commit: Callable[[Mapping[TopicPartition, CommittedOffset]], asyncio.Task[object]],
         on_error: Callable[[PegelError], None],
     ) -> None:
         self._commit, self._on_error = commit, on_error

@@ -75,10 +75,13 @@ async def commit_unless_deleted(
     offsets: Mapping[TopicPartition, CommittedOffset],
     timeout: float,
     ids: TopicIds,
-) -> None:
-    """Commit the offsets, except those of topics that have been deleted. Raises PegelError.
+) -> Mapping[TopicPartition, CommittedOffset]:
+    """Commit the offsets, except those of deleted topics, and return the committed ones.
 
     One broker's metadata may be behind, so a missing topic is left out only after a refusal.
+
+    Raises:
+        PegelError: the commit has failed.
     """
     loop = asyncio.get_running_loop()
     ends = loop.time() + timeout
@@ -88,11 +91,12 @@ async def commit_unless_deleted(
         if not is_recreated(metadata.view, ids, tp.topic)
     }:
         try:
-            return await send(offsets, ends - loop.time(), ids)
+            await send(offsets, ends - loop.time(), ids)
+            break
         except TopicNotFoundError:
             await metadata.refresh(timeout=ends - loop.time(), total_timeout=timeout)
             gone = {tp for tp in offsets if is_deleted(metadata.view, ids, tp.topic)}
             if not gone:
                 raise
             offsets = {tp: offset for tp, offset in offsets.items() if tp not in gone}
-    return None
+    return offsets

@@ -72,9 +72,9 @@ class Progress:
         """Whether a reader has something that may not be processed yet."""
         return bool(self._held)
 
-    def _holding(self, state: PartitionState | None) -> _Held | None:
+    def _holding(self, state: PartitionState) -> _Held | None:
         """The reader's batch of this partition, unless a seek or a revocation has voided it."""
-        held = None if state is None else self._held.get(state)
+        held = self._held.get(state)
         return held if held is not None and held.cursor.holds else None
 
     def enter(self, reader: object) -> None:
@@ -218,8 +218,8 @@ class Progress:
         Args:
             processed: stop before the records that the reader has not finished.
         """
-        held = self._held.get(state)
-        if held is None or not held.cursor.holds:
+        held = self._holding(state)
+        if held is None:
             return state.position
         return held.cursor.finished if processed else held.cursor.reached
 

@@ -1,4 +1,4 @@
-"""``commit()`` leaves out what the group already has, and still ends with the positions stored."""
+"""A commit that takes a short cut still ends with the right offsets in the group."""
 
 import asyncio
 import random
@@ -8,7 +8,8 @@ import pytest
 
 from dev.support.fake_broker import Fault
 from dev.support.tiers import quick_first
-from pegel.errors import PegelError
+from pegel.consumer import consumer as consumer_module
+from pegel.errors import PegelError, RequestTimeoutError
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.offset_commit import OffsetCommitRequest
@@ -88,3 +89,70 @@ async def test_after_each_commit_the_group_has_all_positions(seed, commit):
                 await consumer.commit()
                 stored = cluster.group("g").offsets
                 assert {tp: stored[tp][0] for tp in partitions} == positions
+
+
+async def committed_thrice(consumer):
+    for _ in range(3):
+        await anext(consumer)
+        await consumer.commit()
+    await anext(consumer)
+
+
+async def test_an_offset_that_was_left_out_is_in_the_next_commit():
+    def lacks_the_topic(broker, message, version):
+        response = broker.answer(message, version)
+        for topic in response.topics:
+            if topic.name == "t":
+                topic.error_code, topic.partitions = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, []
+        return response
+
+    async with connected(partitions=1) as (cluster, client):
+        cluster.add_topic("u")
+        fill(cluster, 10)
+        async with client.consumer("t", "u", group="g", commit="manual") as consumer:
+            await consumer.next_batch(60)
+            cluster.script(ApiKey.METADATA, lacks_the_topic)
+            await client._cluster.metadata.refresh(timeout=60)
+            await consumer.commit()
+            assert ("t", 0) not in cluster.group("g").offsets
+            await client._cluster.metadata.refresh(timeout=60)
+            consumer.seek(("u", 0), 0)
+            await client.send("u", b"")
+            await consumer.next_batch(60)
+            await consumer.commit()
+        assert cluster.group("g").offsets["t", 0][0] == 10
+
+
+async def test_the_offset_of_a_deleted_topic_is_not_committed_for_its_successor():
+    async with connected(partitions=1) as (cluster, client):
+        fill(cluster, 10)
+        async with member(client, commit="manual") as consumer:
+            await committed_thrice(consumer)
+            cluster.group("g").offsets.clear()
+            client._cluster.metadata.view.forget("t")  # the brokers already have the successor
+            await consumer.commit()
+        assert not cluster.group("g").offsets
+
+
+async def test_a_commit_that_is_repeated_does_not_overwrite_later_ones():
+    async with connected(partitions=1) as (cluster, client):
+        fill(cluster, 10)
+        async with member(client) as consumer:
+            await committed_thrice(consumer)
+            cluster.script(ApiKey.OFFSET_COMMIT, Fault.DROP)
+            await asyncio.gather(consumer.commit(), consumer.commit({("t", 0): 1}))
+            assert cluster.group("g").offsets["t", 0][0] == 1
+
+
+@pytest.mark.parametrize("commit", ["manual", "batch"])
+async def test_a_silent_coordinator_ends_a_commit_at_its_timeout(commit, monkeypatch):
+    monkeypatch.setattr(consumer_module, "BRIEFLY", 0.01)
+    async with connected(partitions=1) as (cluster, client):
+        fill(cluster, 10)
+        async with member(client, commit=commit) as consumer:
+            await committed_thrice(consumer)
+            cluster.script(ApiKey.OFFSET_COMMIT, Fault.SILENCE)
+            with pytest.raises(RequestTimeoutError, match=r"OffsetCommitRequest in 0\.1 s"):
+                await consumer.commit(timeout=0.1)
+            await consumer.commit()
+            assert cluster.group("g").offsets["t", 0][0] == 4
