@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack, nullcontext, suppress
+from types import SimpleNamespace
 
 import pytest
 
 import pegel
+from pegel.consumer.commits.output_gate import OutputGate
+from pegel.runtime.clock import RealClock
 from tests.client.consumer.simulated import read, simulated
 
 TOO_LARGE = bytes(5000)
@@ -131,3 +134,27 @@ async def test_an_attempt_whose_result_has_failed_is_repeated(site):
 
     await site.client.work("orders", handle, group="workers", stop=stop)
     await producer.close()  # the job has got the failure
+
+
+async def test_a_position_that_comes_during_a_drain_waits_for_its_own_output():
+    delivered, committed = asyncio.Event(), []
+
+    async def settle():
+        await delivered.wait()
+
+    async def settle_for_ever():
+        await asyncio.Event().wait()
+
+    outbox = SimpleNamespace(is_idle=False, settle=settle, hurried=nullcontext)
+    results = SimpleNamespace(have_failed=lambda *_: False)
+    cluster = SimpleNamespace(outbox=outbox, clock=RealClock())
+    gate = OutputGate(cluster, results, "g", lambda tp, position: committed.append(position))
+    gate.add(("t", 0), 1)
+    draining = asyncio.create_task(gate.drain())
+    await asyncio.sleep(0)
+    outbox.settle = settle_for_ever
+    gate.add(("t", 0), 2)
+    delivered.set()
+    await draining
+    await gate.close()
+    assert committed == [1]

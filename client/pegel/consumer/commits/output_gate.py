@@ -184,8 +184,9 @@ class OutputGate:
             self._later.pop(tp, None)
 
     async def drain(self) -> None:
-        """Wait until all positions are passed on, or a failure holds them back."""
-        if not (self._first or self._later):
+        """Wait until the positions so far are passed on, or a failure holds them back."""
+        waiting = self._first | self._later  # positions that come meanwhile need later output
+        if not waiting:
             return
         if not self._results.have_failed():
             with self._outbox.hurried():
@@ -196,9 +197,12 @@ class OutputGate:
                 "a send has failed that may be their result",
                 self._group,
             )
-        else:
-            self._first, self._later = self._first | self._later, {}
-            self._pass_on_first()
+            return
+        for tp, position in waiting.items():
+            if self._later.get(tp) is position:
+                self._first[tp] = self._later.pop(tp)
+            if self._first.get(tp) is position:
+                self._commit(tp, self._first.pop(tp))
 
     async def close(self) -> None:
         """Drop the positions that still wait."""
