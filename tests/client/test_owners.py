@@ -18,6 +18,7 @@ from pegel.cluster.outbox import MAX_LOSSES
 from pegel.consumer.commits.output_gate import OWNERS_TIME
 from pegel.protocol.api_keys import ApiKey
 from pegel.protocol.errors import ErrorCode
+from pegel.protocol.messages.produce import ProduceRequest
 from pegel.runtime.scheduling.timeouts import end_tasks
 from pegel.testing import LocalCluster
 from tests.client.consumer.group_members import fill
@@ -250,14 +251,47 @@ async def test_the_job_after_a_released_one_does_not_fail_for_its_record(site):
     assert sum(lag.records for lag in await site.client.admin.group_lag("workers")) == 0
 
 
+@pytest.mark.parametrize("wrong", [{"key": None}, {"timestamp": 2**50}], ids=str)
+@simulated
+async def test_an_invalid_record_fails_nobody_else_in_its_batch(site, wrong):
+    config = {"cleanup.policy": "compact", "message.timestamp.after.max.ms": 60_000}
+    await site.client.create_topic("prices", partitions=1, config=config)
+    producer = site.client.producer(linger_ms=20)
+
+    async def send(number):
+        arguments = {"key": b"%d" % number} | (wrong if number in (2, 7) else {})
+        if number % 3 == 0:
+            await producer.send_many("prices", [b"1"], keys=[arguments["key"]])
+        elif number % 3 == 1:
+            await producer.send("prices", b"1", **arguments)
+        else:
+            await producer.send_soon("prices", b"1", **arguments)
+            await producer.flush()
+
+    outcomes = await asyncio.gather(*map(send, range(12)), return_exceptions=True)
+    assert [number for number, error in enumerate(outcomes) if error] == [2, 7]
+    async with site.client.consumer("prices", offset_reset="earliest") as consumer:
+        keys = [(await anext(consumer)).key for _ in range(10)]
+        assert sum((await consumer.end_offsets()).values()) == 10
+    assert sorted(map(int, keys)) == [0, 1, 3, 4, 5, 6, 8, 9, 10, 11]
+
+
+async def test_the_invalid_records_of_one_sender_are_refused_in_one_request():
+    async with connected() as (cluster, client):
+        cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
+        with pytest.raises(pegel.BrokerError, match="INVALID_RECORD"):
+            await client.send_many("t", [b"refused"] * 100)
+        assert len(cluster.requests(ProduceRequest)) == 1
+
+
 async def test_the_failures_of_tasks_that_have_ended_take_bounded_memory():
     async with connected() as (cluster, client), client.producer() as producer:
         await producer.send("t", b"first")
-        cluster.script(ApiKey.PRODUCE, *[ErrorCode.INVALID_RECORD] * 1000)
+        cluster.script(ApiKey.PRODUCE, *[ErrorCode.TOPIC_AUTHORIZATION_FAILED] * 1000)
         await asyncio.gather(*(producer.send_soon("t", b"refused") for _ in range(1000)))
         await producer._sender.flush()
         assert len(producer._sender.losses._losses) <= MAX_LOSSES
-        with pytest.raises(pegel.BrokerError, match=r"1,?000 records"):
+        with pytest.raises(pegel.BrokerError, match=r"(?s)1,?000 records.*has ended"):
             await producer.flush()
 
 
@@ -301,7 +335,7 @@ def test_threads_that_take_turns_share_a_chunk_and_keep_their_failures(monkeypat
         cluster.add_topic("t")
         with client.producer() as producer, ThreadPoolExecutor(2) as pool:
             producer.send("t", b"first")
-            cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
+            cluster.script(ApiKey.PRODUCE, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
             if not is_put:
                 monkeypatch.setattr(producer._inner, "_put_chunk", refuse)
             buffer = producer._portal

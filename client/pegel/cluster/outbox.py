@@ -27,6 +27,8 @@ MAX_LOSSES = 256
 # Says whether the sends of an owner are meant.
 Whose = Callable[[Owner], bool]
 
+_OF_ENDED = "the sender was another thread or task, which has ended without a flush"
+
 
 class Output(Protocol):
     """A producer, or anything else that delivers results later than it accepts them."""
@@ -169,7 +171,10 @@ class Losses:
         due = [loss for loss in self._losses if loss.records and is_due(loss)]
         for loss in due:
             loss.on_raised(owner)
-        return error_of(due)
+        error = error_of(due)
+        if error is not None and owner is not None and all(loss.owner is not owner for loss in due):
+            error.add_note(_OF_ENDED)
+        return error
 
     def clear(self) -> None:
         self._losses = []

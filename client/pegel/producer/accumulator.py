@@ -188,7 +188,7 @@ class PartitionQueue:
             self.recovering = bool(self.in_flight)
 
     def split(self, batch: ProducerBatch) -> None:
-        """The broker rejected the batch as too large: replace it by two halves."""
+        """The broker has refused the batch, but may accept a part: replace it by two halves."""
         self.in_flight.remove(batch)
         self.recovering = bool(self.in_flight)
         batch.split()

@@ -57,7 +57,7 @@ class ProducerBatch:
         done: the batch was acknowledged, was split, or has failed.
         error: why the batch failed.
         owners: for each series of records with the same owner, its first index and that owner.
-            The owner is ``None`` if the call that has sent the records is waiting for them.
+            A call that waits for its records has a series of its own, whose owner is ``None``.
         owner: the owner of the last series.
         is_sealed: the batch has been taken for a request, so its records cannot change any more.
         withdrawn: one bit for each record that is left out. The other records keep their indexes,
@@ -68,7 +68,7 @@ class ProducerBatch:
             result.
         unrefused: how often the batch was sent without being refused before the append. While this
             is 0, no log has the records.
-        halves: the two parts of a batch that was split because the broker found it too large.
+        halves: the two parts of a batch that was split because the broker refused it.
     """
 
     __slots__ = (
@@ -159,10 +159,15 @@ class ProducerBatch:
         return len(self.values) - self.withdrawn.bit_count() if self.withdrawn else len(self.values)
 
     def own(self, first: int, owner: Owner | None) -> None:
-        """The records from this index on belong to ``owner``."""
-        if owner is not self.owner:
+        """The records from this index on belong to ``owner``; ``None``: to a call that waits."""
+        if owner is not self.owner or (owner is None and first > 0):
             self.owner = owner
             self.owners.append((first, owner))
+
+    @property
+    def is_shared(self) -> bool:
+        """Whether the records come from more than one owner, or call that waits."""
+        return any(first > 0 for first, _ in self.owners)
 
     def add(
         self, value: bytes | None, key: bytes | None, headers: Headers, timestamp: int, size: int
@@ -307,6 +312,8 @@ class ProducerBatch:
         error, losses = self.error, self._losses
         if error is None or losses is None:
             return
+        # The batch's own error gets the traceback of a caller, which would keep the client alive.
+        error = with_outcome(error, error.may_be_written)
         by_owner: dict[Owner, int] = {}
         end = len(self.values)
         for first, owner in self.owners[::-1]:

@@ -55,6 +55,7 @@ class BatchAction(Enum):
     OUT_OF_ORDER = "a retry if an earlier batch is to blame, else a new epoch"
     NEW_EPOCH = "the broker lost or replaced this producer's state"
     TOO_LARGE = "split it"
+    INVALID = "split it until the invalid record fails only its own sender's records"
     FAILED = "give up"
 
 
@@ -75,6 +76,8 @@ _ACTIONS = {
     ErrorCode.INVALID_PRODUCER_EPOCH: BatchAction.NEW_EPOCH,
     ErrorCode.MESSAGE_TOO_LARGE: BatchAction.TOO_LARGE,
     ErrorCode.RECORD_LIST_TOO_LARGE: BatchAction.TOO_LARGE,
+    ErrorCode.INVALID_RECORD: BatchAction.INVALID,
+    ErrorCode.INVALID_TIMESTAMP: BatchAction.INVALID,
 }
 
 

@@ -734,10 +734,13 @@ class Sender:
         if what is BatchAction.NEW_EPOCH and self._gate is not None:
             what = BatchAction.FAILED  # the whole transaction has to be repeated
             error = self._gate.on_replaced(error)
-        if what is BatchAction.TOO_LARGE and len(batch) > 1 and batch.span > 1 and not batch.done:
+        if what is BatchAction.INVALID and (self._gate is not None or not batch.is_shared):
+            what = BatchAction.FAILED  # a transaction fails as a whole anyway
+        splits = what in {BatchAction.TOO_LARGE, BatchAction.INVALID}
+        if splits and len(batch) > 1 and batch.span > 1 and not batch.done:
             queue.split(batch)
             return
-        if what in {BatchAction.FAILED, BatchAction.TOO_LARGE}:
+        if splits or what is BatchAction.FAILED:
             queue.on_answered(batch)
             for record in answer.record_errors[:3]:
                 why = record.batch_index_error_message

@@ -33,7 +33,7 @@ WAITS = {
 async def _refusing(cluster, client):
     """Return a producer whose next batch waits for a flush, and is then refused."""
     await client.send("t", b"first")
-    cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
+    cluster.script(ApiKey.PRODUCE, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     return client.producer(linger_ms=600_000)
 
 
@@ -48,7 +48,7 @@ async def _cancel_wait(wait):
 async def test_a_record_whose_wait_was_cancelled_is_raised_once(wait):
     async with connected() as (cluster, client), client.producer() as producer:
         await producer.send("t", b"first")
-        cluster.script(ApiKey.PRODUCE, Fault.SILENCE, ErrorCode.INVALID_RECORD)
+        cluster.script(ApiKey.PRODUCE, Fault.SILENCE, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         await _cancel_wait(WAITS[wait](producer))
         with pytest.raises(pegel.PegelError, match="that nobody awaited"):
             await producer.flush()
@@ -100,7 +100,7 @@ async def test_a_wait_that_is_cancelled_just_when_its_record_fails_hides_nothing
 async def test_a_failure_that_neither_a_cancelled_wait_nor_a_flush_raises_is_logged(caplog):
     async with connected() as (cluster, client), client.producer(linger_ms=50) as producer:
         await producer.send("t", b"first")
-        cluster.script(ApiKey.PRODUCE, ErrorCode.INVALID_RECORD)
+        cluster.script(ApiKey.PRODUCE, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         errors = []
 
         def cancel(error, _):
@@ -158,7 +158,7 @@ def test_a_record_that_fails_while_a_thread_waits_for_room_in_the_buffer_is_rais
     def refuse(broker, request, version):
         assert may_refuse.wait(60)
         response = broker.answer(request, version)
-        response.responses[0].partition_responses[0].error_code = ErrorCode.INVALID_RECORD
+        response.responses[0].partition_responses[0].error_code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
         return response
 
     may_refuse = threading.Event()

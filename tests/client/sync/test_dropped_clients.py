@@ -3,6 +3,7 @@
 import gc
 import subprocess
 import sys
+from contextlib import suppress
 
 import pytest
 
@@ -35,6 +36,17 @@ def _wait_for_release(cluster, runner):
 
     wait_until(is_released, "the client's thread has ended")
     wait_until(lambda: not cluster.brokers[1].connections, "its connections are closed")
+
+
+def test_a_failure_that_a_send_shares_with_another_record_keeps_nothing_alive(cluster):
+    client, runner = _client(cluster)
+    producer = client.producer(linger_ms=50)
+    cluster.script(ApiKey.PRODUCE, *[ErrorCode.TOPIC_AUTHORIZATION_FAILED] * 2)
+    producer.send_soon("t", b"unreported")
+    with suppress(pegel.BrokerError):
+        producer.send("t", b"refused")
+    del client, producer
+    _wait_for_release(cluster, runner)
 
 
 def test_buffered_records_are_delivered_first():
