@@ -396,6 +396,8 @@ def broker_error(
     """
     known = to_error_code(code)
     text = (detail or meaning(code)).removesuffix(".")
+    if known is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION and text == known.message.removesuffix("."):
+        text = "the broker knows no such topic or partition"  # the usual cause is a typo
     if known in _RESOURCES:
         return _denied(known, what, text, needs, name)
     if known is ErrorCode.INVALID_RECORD and (why := why_fenced(text)) is not None:

@@ -50,12 +50,20 @@ def _for_json(value: Any) -> object:
     if isinstance(value, date | time):
         is_missing = value != value  # noqa: PLR0124  # pandas' NaT
         return None if is_missing else value.isoformat()
+    if isinstance(value, Decimal) and not value.is_finite():
+        return float(value)  # which the encoder refuses
     if isinstance(value, Decimal | UUID):
         return str(value)
     if isinstance(value, Enum):
         return value.value
     if hasattr(kind, "model_dump"):  # Pydantic
-        return value.model_dump(mode="json")
+        try:
+            return value.model_dump(mode="json")
+        except (TypeError, ValueError) as error:
+            raise TypeError(
+                f"Pydantic cannot write this {kind.__name__} ({error}): pass value.model_dump(), "
+                "which may contain the values of NumPy and pandas"
+            ) from error
     if hasattr(kind, "__fields__") and hasattr(kind, "json"):  # Pydantic 1
         return json.loads(value.json())
     library = kind.__module__.partition(".")[0]
@@ -69,6 +77,8 @@ def _for_json(value: Any) -> object:
 
 def _from_numpy(value: Any) -> object:
     kind = value.dtype.kind
+    if kind == "V" and value.dtype.names:  # a structured array, or one of its rows
+        return list(value) if value.ndim else [value[name] for name in value.dtype.names]
     if kind not in "fMm" or value.dtype.name == "float64":
         return complex(value) if kind == "c" and not value.ndim else value.tolist()
     if hasattr(value, "__len__"):  # an array
@@ -88,8 +98,9 @@ def to_json(value: object) -> bytes:
 
     A dataclass becomes an object, and an ``Enum`` its value. A date or time becomes text in ISO
     8601. A ``UUID`` becomes text, and so does a ``Decimal``, since readers would round a number.
-    NumPy's numbers, booleans and arrays, and Pydantic's models, are written too. A missing date
-    (``NaT``) and ``pandas.NA`` become ``null``.
+    NumPy's numbers, booleans and arrays are written too, and so are Pydantic's models, as
+    ``model_dump(mode="json")`` gives them. A missing date (``NaT``) and ``pandas.NA`` become
+    ``null``.
 
     Raises:
         TypeError, ValueError: JSON cannot represent the value; that includes infinity and NaN.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import pickle
 from datetime import datetime, timedelta
+from decimal import Decimal
 from itertools import islice
 from types import SimpleNamespace
 
@@ -189,6 +190,8 @@ def test_json_writes_the_values_of_data_libraries(value, written):
     ("value", "remedy"),
     [
         (b"", "decode"),
+        (Decimal("NaN"), "pass None"),
+        (type("Model", (), {"model_dump": lambda self, mode: int(None)})(), "model_dump"),
         ({1}, "sorted"),
         (timedelta(1), "total_seconds"),
         (float("nan"), "pass None"),

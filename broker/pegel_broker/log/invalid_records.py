@@ -53,14 +53,9 @@ def refuse_without_key(section: bytes, header: BatchHeader) -> None:
 def refuse_times(section: bytes, header: BatchHeader, config: LogConfig, now_ms: int) -> None:
     """Check each record against ``message.timestamp.before.max.ms`` and ``…after.max.ms``."""
     first, last = now_ms - config.timestamp_before_max_ms, now_ms + config.timestamp_after_max_ms
+    allowed = f"from {first} to {last}" if first > 0 else f"at most {last}"
     outside = (
-        (
-            number,
-            (
-                f"The timestamp {time} must be from {first} to {last}: check the clocks, and use "
-                "milliseconds"
-            ),
-        )
+        (number, f"The timestamp {time} must be {allowed}: check the clocks, and use milliseconds")
         for number, (_, delta, _, _, _, _) in _numbered(section, header)
         if (time := header.base_timestamp + delta) != NO_TIMESTAMP and not first <= time <= last
     )

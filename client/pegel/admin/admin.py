@@ -47,7 +47,7 @@ from pegel.admin.types import (
     TopicList,
 )
 from pegel.admin.users import UserAdmin
-from pegel.arguments.checks import check_text
+from pegel.arguments.checks import check_names, check_text
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
 from pegel.cluster.request_splitting import by_key, in_portions
@@ -609,6 +609,7 @@ class Admin(
         Raises:
             BrokerError: for the first topic that fails for any other reason.
         """
+        check_names("topics", topics)
         found: dict[str, str] = {}
         wait = self._timeout(timeout)
         for some in in_portions(topics, _TOPICS_AT_ONCE):

@@ -21,6 +21,7 @@ from pegel.admin.types import (
     MemberActivity,
     PartitionLag,
 )
+from pegel.arguments.checks import check_names
 from pegel.cluster.cluster import Cluster
 from pegel.cluster.coordinator import Coordinator, find_coordinators
 from pegel.cluster.list_offsets import EARLIEST, LATEST, list_offsets
@@ -84,6 +85,7 @@ class GroupAdmin(AdminBase):
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
+        check_names("states", states)
         request = ListGroupsRequest(states_filter=list(states), wants_left_out=True)
         answers = await list_on_all_brokers(
             self._cluster, request, ListGroupsResponse, "groups", self._timeout(timeout)
@@ -114,6 +116,7 @@ class GroupAdmin(AdminBase):
         Raises:
             PegelError: a group cannot be described; errors never cause an omission.
         """
+        check_names("groups", groups)
         attempt = partial(self._describe, list(dict.fromkeys(groups)))
         return await despite_moves(self._cluster, attempt, self._timeout(timeout)) if groups else {}
 
@@ -146,6 +149,7 @@ class GroupAdmin(AdminBase):
             UnsupportedFeatureError: only Pegel's brokers report this. GroupNotFoundError,
                 PegelError.
         """
+        check_names("topics", topics)
         with only_in_pegel("this cluster does not report the last heartbeats of group members"):
             response = await self._activity(group, topics, self._timeout(timeout))
         if response.error_code == ErrorCode.GROUP_ID_NOT_FOUND:

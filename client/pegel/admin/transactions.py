@@ -23,6 +23,7 @@ from pegel.admin.types import (
     TransactionDescription,
     TransactionListing,
 )
+from pegel.arguments.checks import check_names
 from pegel.cluster.coordinator import Coordinator, Kind, find_coordinators
 from pegel.cluster.list_offsets import LATEST, list_offsets
 from pegel.cluster.network.pool import Endpoint
@@ -77,6 +78,7 @@ class TransactionAdmin(AdminBase):
         Raises:
             PegelError: a broker does not respond, so the list would be incomplete.
         """
+        check_names("states", states)
         answers = await self._ask_for_transactions(states, producer_ids, self._timeout(timeout))
         found = {
             t.transactional_id: TransactionListing(
@@ -105,6 +107,7 @@ class TransactionAdmin(AdminBase):
         Raises:
             PegelError: a transaction cannot be described; errors never cause an omission.
         """
+        check_names("transactional_ids", transactional_ids)
         attempt = partial(self._describe_transactions, transactional_ids)
         return await despite_moves(self._cluster, attempt, self._timeout(timeout))
 

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from pegel.admin.base import AdminBase
 from pegel.admin.types import UserCredential, UserDescription
+from pegel.arguments.checks import check_names
 from pegel.errors import BrokerError, PegelError, broker_error, check_result
 from pegel.protocol.errors import ErrorCode
 from pegel.protocol.messages.alter_user_scram_credentials import (
@@ -35,6 +36,7 @@ class UserAdmin(AdminBase):
         Raises:
             BrokerError: one of the users does not exist.
         """
+        check_names("users", users)
         request = DescribeUserScramCredentialsRequest(
             users=None if users is None else [UserName(name=name) for name in users]
         )
@@ -71,6 +73,7 @@ class UserAdmin(AdminBase):
             ValueError: an unknown mechanism, or a name or password that is empty or contains NUL.
             BrokerError: the credential was rejected, with the reason.
         """
+        check_names("mechanisms", mechanisms)
         for what, value in (("name", name), ("password", password)):
             if not value or "\0" in value:
                 raise ValueError(f"the {what} is empty, or contains a NUL character")

@@ -20,6 +20,12 @@ def check_text(name: str, value: object) -> None:
         raise _other_type(name, "text", value)
 
 
+def check_names(name: str, value: object) -> None:
+    """Raise TypeError for a single name, which would be taken for a list of its letters."""
+    if isinstance(value, str):
+        raise TypeError(f"{name} must be a list of names: write [{value!r}]")
+
+
 def check_number(name: str, value: object, *, least: float = 0, most: float = math.inf) -> None:
     """Raise TypeError or ValueError unless ``value`` is a number in the range; NaN is not."""
     if isinstance(value, bool) or not isinstance(value, int | float):

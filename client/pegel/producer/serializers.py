@@ -168,14 +168,15 @@ def _refuse_single(values: object, keys: object) -> None:
     """Raise TypeError if one value or key stands where a list belongs."""
     for what, column in (("value", values), ("key", keys)):
         if parts := _parts_of_single(column):
+            several = f"list({what}s)" if parts != "rows" else f'{what}s.to_dict("records")'
             raise TypeError(
                 f"give a list or another iterable, not {type(column).__name__}: write [{what}] for "
-                f"one record, or list({what}s) for one record for each of its {parts}"
+                f"one record, or {several} for one record for each of its {parts}"
             )
 
 
 def _parts_of_single(column: object) -> str:
-    """Name what a loop over ``column`` yields, unless that is likely to be records."""
+    """Name the parts of ``column``, unless a loop over it is likely to yield records."""
     if isinstance(column, str):
         return "letters"
     if isinstance(column, bytes | bytearray | memoryview):
@@ -183,7 +184,7 @@ def _parts_of_single(column: object) -> str:
     if isinstance(column, Mapping):
         return "keys"
     is_table = hasattr(type(column), "columns") and hasattr(type(column), "shape")  # as of pandas
-    return "columns" if is_table else ""
+    return "rows" if is_table else ""
 
 
 def _function(serializer: Serializer[Any] | None, topic: str, field: Field) -> _Function:

@@ -53,6 +53,7 @@ async def test_an_open_transaction_is_not_the_end(site):
             await producer.send("orders", b"open", partition=1)
             await site.write(b"behind it", 1)
             ends = await consumer.end_offsets()
+            assert await consumer.offsets_at(2**42) == ends
             assert await read(consumer) == []
             assert (consumer.reached(ends), consumer.lag(("orders", 1))) == (False, 2)
         assert await read(consumer) == [b"open", b"behind it"]
@@ -71,6 +72,12 @@ async def test_a_missing_group_or_topic_is_no_empty_answer(site):
         await admin.group_offsets("g", [("typo", 0)])
     with pytest.raises(pegel.TopicNotFoundError):
         await site.client.send_many("typo", [])
+    with pytest.raises(TypeError, match=r"write \['g'\]"):
+        await admin.describe_groups("g")
+    async with site.client.consumer(partitions=[("orders", 0)], group="g") as consumer:
+        assert await consumer.committed(("orders", 1)) == {}
+        with pytest.raises(pegel.TopicNotFoundError):
+            await consumer.committed(("typo", 0))
     for group in None, "new":
         async with site.client.consumer("^typo", group=group) as consumer:
             with pytest.raises(pegel.TopicNotFoundError):

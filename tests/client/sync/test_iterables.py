@@ -97,7 +97,7 @@ class Table:
     [
         ({"user": "ann"}, None, r"not dict: write \[value\] .* each of its keys"),
         ("[3]", None, "each of its letters"),
-        (Table(), None, "each of its columns"),
+        (Table(), None, "each of its rows"),
         ([1, 2, 3], "bob", r"not str: write \[key\]"),
     ],
 )
