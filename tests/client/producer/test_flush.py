@@ -158,7 +158,7 @@ def test_a_record_that_fails_while_a_thread_waits_for_room_in_the_buffer_is_rais
     def refuse(broker, request, version):
         assert may_refuse.wait(60)
         response = broker.answer(request, version)
-        response.responses[0].partition_responses[0].error_code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+        response.responses[0].partition_responses[0].error_code = ErrorCode.INVALID_RECORD
         return response
 
     may_refuse = threading.Event()
