@@ -95,11 +95,8 @@ class QuickCommit:
         """
         if self._is_answered:
             return
-        loop, route, coordinator = (
-            asyncio.get_running_loop(),
-            self._route,
-            self._commits.coordinator,
-        )
+        route, coordinator = self._route, self._commits.coordinator
+        loop = asyncio.get_running_loop()
         ends = loop.time() + timeout - waited
         self._late_answer = loop.create_future()
         response = route.connection.response(
