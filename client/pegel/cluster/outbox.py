@@ -305,10 +305,7 @@ class Outbox:
 
     @property
     def is_idle(self) -> bool:
-        for output in self._outputs:  # noqa: SIM110  # a generator would take longer
-            if not output.is_idle:
-                return False
-        return True
+        return not self._outputs or all(output.is_idle for output in self._outputs)
 
     @property
     def delivered(self) -> int:

@@ -279,13 +279,12 @@ class GroupOffsets:
         if self._recreated:
             offsets = self._without_deleted(offsets, in_hook=in_hook)
         if not in_hook:  # ``on_assigned`` may commit the offsets at which partitions are to start
-            if self._given_up and (returned := [tp for tp in offsets if tp in self._given_up]):
+            if returned := [tp for tp in offsets if tp in self._given_up]:
                 await self.find_positions(returned, timeout)
             self._fetcher.deletions.check()
         if moved_only:
             offsets = self._stored.moved(offsets)
-        if self._given_up or self._subscription.revoked:
-            offsets = self._without_outdated(offsets)
+        offsets = self._without_outdated(offsets)
         try:
             async with ByHand(self._auto, offsets, timeout) as left:
                 self._forget_waiting(offsets)

@@ -24,8 +24,6 @@ _log = logging.getLogger("pegel.consumer")
 BY_HAND = None
 # So many loops in a row that get the same record first are hardly meant to.
 _TOO_MANY_LOOPS = 100
-# Each commit makes a named tuple for each partition, whose own constructor is an interpreted call.
-_new_tuple: Any = tuple.__new__
 
 
 class RewindPoint(NamedTuple):
@@ -229,7 +227,7 @@ class Progress:
         for tp, state in self._subscription.states.items():
             position = self.position(state, processed=processed)
             if position != UNKNOWN:
-                found[tp] = _new_tuple(CommittedOffset, (position, state.position_epoch, ""))
+                found[tp] = CommittedOffset(position, state.position_epoch)
         return found
 
     # -- transactions
