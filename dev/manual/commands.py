@@ -33,7 +33,7 @@ _USUAL = (
     "Only show what would be done.",
 )
 _PREVIEW_BY_DEFAULT = "Only show what would be done. This is the default."
-# A help text of --execute that only repeats what the command does, and says what the default is.
+# Matches a help text of --execute that adds nothing to the conventions, such as "Delete them."
 _PLAIN_EXECUTE = re.compile(
     r"\w+ (the \w+|them)\.(?P<default> This is the default\.)?( Without this, only show them\.)?"
 )
@@ -42,7 +42,7 @@ _USUAL_MEANINGS = (
     "change, and `--dry-run` only shows what would be done."
 )
 _RANGES = "Ranges that only exclude negative or oversized numbers are left to `--help`."
-# Ranges that end only where a port or a number of the protocol does.
+# Matches a range that allows any port, any 32-bit number or any number from 0 on.
 _PLAIN_RANGE = re.compile(r"(; | ?\[)(x>=0(\.0)?|0<=x<=(65535|2147483647))\]$")
 # The options that all commands of these groups have are listed with the group.
 _SHARED_AMONG = ("pegel bench", "pegel mirror", "pegel rights", "pegel quotas")
@@ -59,7 +59,7 @@ _REPEATED = re.compile(r"; may be repeated(?=\.)|\. May be repeated(?=\.)|; repe
 _OPTIONS_FOR_A_REFERENCE = 4
 # A shorter item is repeated, because that is quicker to read than a link is to follow.
 _WORDS_FOR_A_REFERENCE = 11
-# From this many on, even short items that one other command has too become a reference to it.
+# If an earlier command explains this many of the options, a link replaces even the short ones.
 _SHORT_OPTIONS_FOR_A_REFERENCE = 2
 
 

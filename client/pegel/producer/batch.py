@@ -166,7 +166,7 @@ class ProducerBatch:
 
     @property
     def is_shared(self) -> bool:
-        """Whether the records come from more than one owner, or call that waits."""
+        """Whether the batch has records of several senders; each awaited call is one sender."""
         return any(first > 0 for first, _ in self.owners)
 
     def add(

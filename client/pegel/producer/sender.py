@@ -227,7 +227,7 @@ class Sender:
     def send_awaited(self, queue: PartitionQueue, batch: ProducerBatch, index: int) -> None:
         """Like ``wake``, for a record whose call waits for it, and that therefore has no owner.
 
-        While records come one at a time, there is nothing to gather and nothing to plan.
+        While records come one at a time, each is sent at once, because no other would join it.
         """
         batch.own(index, None)
         was_alone, self._was_alone = self._was_alone, False
@@ -558,7 +558,7 @@ class Sender:
             self.wake()
 
     def _send_alone(self, queue: PartitionQueue, batch: ProducerBatch) -> bool:
-        """Send the producer's only batch with a template; return False if it needs a plan."""
+        """Send the producer's only batch at once; return False if ``_run`` has to send it."""
         route, now, limits = self._routes.get(queue), batch.created, self._limits
         if self._gate is not None or queue.due(now, limits.linger, limits.max_in_flight) > now:
             return False

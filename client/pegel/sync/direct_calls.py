@@ -27,7 +27,7 @@ from pegel.runtime.processes.caller import setting
 from pegel.sync.portal import ClientClosedError, Portal
 from pegel.types import RecordMetadata
 
-# Seconds for which a send waits without a task.
+# If a record is not acknowledged within so many seconds, a task takes over the wait.
 _BRIEFLY = 1.0
 
 

@@ -306,10 +306,10 @@ class GroupOffsets:
         *,
         moved_only: bool,
     ) -> QuickCommit | None:
-        """Begin what ``commit`` would do, if that is to continue the last commit of one partition.
+        """Begin what ``commit`` would do, if only one partition has moved on; else return None.
 
-        That commit was not outdated, and has replaced the waiting ones. Whatever could change that
-        ends in ``_stored.forget``.
+        The partition's previous commit has passed the checks of ``commit``, so they are not
+        repeated. Every event that could change their result calls ``_stored.forget``.
         """
         self._fetcher.deletions.check()
         moved = self._stored.moved(offsets) if moved_only else offsets
@@ -342,7 +342,7 @@ class GroupOffsets:
             quick.end()
 
     def _on_failed(self, error: BaseException) -> None:
-        """A commit of the program has failed. If it has timed out, closing waits less."""
+        """Note whether a manual commit has timed out, which shortens the wait of ``close``."""
         if self._auto is not None and isinstance(error, PegelError):
             self._auto.is_overdue |= error.retriable or error.code is ErrorCode.REQUEST_TIMED_OUT
 

@@ -185,7 +185,7 @@ class OutputGate:
 
     async def drain(self) -> None:
         """Wait until the positions so far are passed on, or a failure holds them back."""
-        waiting = self._first | self._later  # positions that come meanwhile need later output
+        waiting = self._first | self._later  # later positions depend on later sends
         if not waiting:
             return
         if not self._results.have_failed():

@@ -41,7 +41,7 @@ class _Route(NamedTuple):
 
 
 class QuickCommit:
-    """One commit, which has the turn of the automatic commits until ``end``.
+    """One commit in progress. Automatic commits wait until ``end`` is called.
 
     Attributes:
         sent: the offset in the request.
@@ -132,7 +132,7 @@ class QuickCommit:
 
 
 class QuickCommits:
-    """Makes the quick commits of one consumer."""
+    """Sends the quick commits of one consumer, and keeps a template for each partition."""
 
     def __init__(
         self,

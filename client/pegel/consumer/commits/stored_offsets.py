@@ -39,7 +39,7 @@ class StoredOffsets:
         return known is not None and known.offset <= position.offset
 
     def forget(self, partitions: Iterable[TopicPartition]) -> None:
-        """The group may get other offsets for these partitions, now or later."""
+        """Forget these partitions, because the group may get other offsets for them."""
         self.changes += 1
         for tp in partitions:
             self._known.pop(tp, None)
