@@ -30,6 +30,7 @@ _HEAD = """\
 - The page shows the synchronous classes, which work from any thread. With asyncio, write
   `async with` and `async for`, and `await` the methods that each class names.
 - The arguments of a class that only holds values are also its attributes.
+- Members that are "for Pegel's own use" keep working, but programs do not need them.
 - A subclass has the members of its base class too, so every error has `code` and `retriable`.
 - A method without a signature has no arguments of its own, and one without `->` returns `None`.
   An argument whose default is `None` accepts `None`.
