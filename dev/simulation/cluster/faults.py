@@ -88,10 +88,11 @@ def find_node(cluster: Cluster, choice: int | str) -> NodeMachine:
 def later(
     cluster: Cluster, delay: float, call: Callable[[Any], None], argument: Any = None
 ) -> None:
-    """Do this later, unless the faults have ended by then."""
+    """Do this later, unless the faults have ended by then, even if new ones have begun."""
+    heals = cluster.heals
 
     def unless_healed(_: None) -> None:
-        if not cluster.healed:
+        if not cluster.healed and cluster.heals == heals:
             call(argument)
 
     cluster.scheduler.after(delay, unless_healed)

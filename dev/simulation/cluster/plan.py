@@ -182,6 +182,7 @@ def schedule(cluster: Cluster, faults: Sequence[Fault]) -> None:
 def heal(cluster: Cluster) -> None:
     """End all faults: restore paths and disks, and start everything that is down."""
     cluster.healed = True
+    cluster.heals += 1
     cluster.note("HEALED")
     network = cluster.network
     for path in list(network.cuts):

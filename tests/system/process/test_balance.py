@@ -62,7 +62,8 @@ async def test_watch_keeps_the_cluster_balanced_after_a_controller_failover_and_
             for topic in ("first", "second"):
                 crowded = dict.fromkeys(range(6), live[:2])
                 await client.admin.create_topic(topic, assignment=crowded)
-                # It may say "balanced" first, if it has seen a broker go or come.
+                # It may first move other partitions, if it has seen a broker go or come.
+                await watching.stdout.readuntil(f"{topic}-".encode())
                 await watching.stdout.readuntil(b"moved ")
                 await watching.stdout.readuntil(b"balanced")
                 held = await shares(client, "replicas")
