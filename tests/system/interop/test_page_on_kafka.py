@@ -67,11 +67,13 @@ def test_it_shows_what_any_kafka_cluster_reports(address: str) -> None:
     assert view["controller"] == quorum["leader_id"]  # brokers may name any of them
     assert [broker["id"] for broker in view["brokers"]] == [1, 2, 3]
     assert "__consumer_offsets" in view["internal"]
-    ((_, leader, _, replicas, isr, start, committed, ends, size),) = view["topics"]["orders"]
+    (row,) = view["topics"]["orders"]
+    _, leader, _, replicas, isr, start, committed, ends, size, async_replicas = row
     assert leader in replicas
     assert sorted(isr) == [1, 2, 3]
     assert (start, committed, ends) == (0, RECORDS, [RECORDS] * 3)
     assert size > 0
+    assert not async_replicas
     told = ask_page(address, "explain?topic=orders&partition=0")
     assert (told["leader"], told["min_insync_replicas"], told["timeline"]) == (leader, 2, [])
     records = ask_page(address, "records?topic=orders&limit=2")["records"]
