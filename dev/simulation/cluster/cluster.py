@@ -50,7 +50,7 @@ class Cluster(Stage):
         self.producer_epochs: dict[int, int] = {}
         self.changed = Changed()  # since the last check
         self.healed = False  # the faults have ended
-        self.heals = 0  # how often they have ended
+        self.heals = 0  # how often ``heal`` has ended the faults
         self.disks_replaced = False
         self.rotten: dict[int, set[str]] = {}  # by node: the folders that ``BitRot`` has damaged
         # When a connection last broke without one of its ends being notified.

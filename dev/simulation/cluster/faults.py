@@ -88,7 +88,7 @@ def find_node(cluster: Cluster, choice: int | str) -> NodeMachine:
 def later(
     cluster: Cluster, delay: float, call: Callable[[Any], None], argument: Any = None
 ) -> None:
-    """Do this later, unless the faults have ended by then, even if new ones have begun."""
+    """Schedule a step of a fault. ``heal`` cancels the step for good, even if new faults follow."""
     heals = cluster.heals
 
     def unless_healed(_: None) -> None:
